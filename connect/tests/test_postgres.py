@@ -195,9 +195,15 @@ class Full(Case):
         old.stop()
 
     def test_the_copy_is_shared_with_release_0_3_0(self):
+        self.share_copy("c8ce1963")
+
+    def test_the_copy_is_shared_with_release_0_4_0(self):
+        self.share_copy("4afd7926")
+
+    def share_copy(self, commit):
         self.new_ledger()
         add_history(self.client, self.nodes)
-        old = {"program": unpack_release(self.folder, "c8ce1963")}
+        old = {"program": unpack_release(self.folder, commit)}
         for release in (old, {}, old):
             pay(self.client, metadata=METADATA)
             copier = self.start("postgres", self.server.conninfo, **release)

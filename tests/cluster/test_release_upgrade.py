@@ -10,8 +10,8 @@ from book import Book, Stream, check_stream
 from client import new_id, payment
 from cluster import wait_until
 from harness import case
-from releases import (DATA, FIRST, FOURTH, SECOND, THIRD, TRY_AGAIN, answers_to, check_answers,
-                      check_odd_references, common_history, daemon, first_history,
+from releases import (DATA, FIFTH, FIRST, FOURTH, SECOND, THIRD, TRY_AGAIN, answers_to,
+                      check_answers, check_odd_references, common_history, daemon, first_history,
                       questions_about, release_build, send_all, take_over)
 
 SMALL_LOG = "snapshot_mb = 1  snapshot_trailing = 64"
@@ -105,10 +105,15 @@ async def the_fourth_release_is_upgraded_node_by_node(run):
     await upgraded_node_by_node(run, FOURTH, 3)
 
 
+@case(120, slow=True)
+async def the_fifth_release_is_upgraded_node_by_node(run):
+    await upgraded_node_by_node(run, FIFTH, 4)
+
+
 @case(90, slow=True)
 async def a_node_that_still_runs_an_earlier_release_is_backed_up(run):
     """The package is installed, and cron runs the new program, before the node is restarted."""
-    for commit in (FOURTH, SECOND, THIRD):
+    for commit in (FIFTH, FOURTH, SECOND, THIRD):
         cluster = run.cluster(nodes=1)
         cluster.build = release_build(commit)
         cluster.format()
@@ -239,7 +244,7 @@ async def nodes_of_all_releases_agree_on_the_order_of_metrics(run):
     cluster = run.cluster(nodes=5)
     cluster.build = release_build(SECOND)
     cluster.format()
-    builds = [*map(release_build, (SECOND, THIRD, FOURTH)), run.build, run.build]
+    builds = [*map(release_build, (SECOND, THIRD, FOURTH, FIFTH)), run.build]
     for number, build in enumerate(builds, 1):
         cluster.start(number, build=build)
     cluster.build = run.build

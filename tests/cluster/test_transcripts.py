@@ -55,6 +55,11 @@ async def release_c8ce1963(run):
     await check(run, "c8ce1963")
 
 
+@case(120, slow=True)
+async def release_4afd7926(run):
+    await check(run, "4afd7926")
+
+
 @case()
 async def only_additions_pass(_run):
     def paths(old, new):

@@ -3,7 +3,7 @@ from harness import case
 from journal_transfer import check_transferred, kill_in_transfer, leftovers
 from kill_procedures import episode, folder, leave_behind, pay, plain, stop
 from kill_sweep import DOWN, PEER, VICTIM
-from releases import FOURTH, SECOND, THIRD, release_build
+from releases import FIFTH, FOURTH, SECOND, THIRD, release_build
 
 
 async def transfer_between(run, scene, senders, receiver):
@@ -41,13 +41,22 @@ async def with_the_third_release(run):
     await both_directions(run, THIRD)
 
 
-@case(150, slow=True)
-async def with_the_fourth_release(run):
-    old = release_build(FOURTH)
+async def journals_in_both_directions(run, commit):
+    old = release_build(commit)
     scene = await plain(run, old)
     for senders, receiver in ((old, run.build), (run.build, old)):
         assert "the journal after" in await transfer_between(run, scene, senders, receiver)
     await check_transferred(run, scene)
+
+
+@case(150, slow=True)
+async def with_the_fourth_release(run):
+    await journals_in_both_directions(run, FOURTH)
+
+
+@case(150, slow=True)
+async def with_the_fifth_release(run):
+    await journals_in_both_directions(run, FIFTH)
 
 
 @case(150, slow=True)

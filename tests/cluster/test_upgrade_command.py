@@ -1,4 +1,4 @@
-"""payledger-upgrade on real nodes of release 0.3.0. test_package.py runs it under systemd."""
+"""payledger-upgrade on real nodes of earlier releases. test_package.py runs it under systemd."""
 import asyncio
 import contextlib
 import os
@@ -11,7 +11,7 @@ from pathlib import Path
 from book import Book, Stream, check_stream
 from cluster import free_ports, wait_until
 from harness import HERE, TREE, case
-from releases import CONFIG, FOURTH, THIRD, TRY_AGAIN, daemon, release_build
+from releases import CONFIG, FIFTH, FOURTH, THIRD, TRY_AGAIN, daemon, release_build
 from surroundings import UNIT
 
 FINAL_STATUSES = re.search(r"^RestartPreventExitStatus=(.*)", UNIT.read_text(), re.MULTILINE)[1]
@@ -146,7 +146,8 @@ async def all_machines_run_it_at_once_and_are_interrupted(run):
 
 @case(240, slow=True, sanitized=False)
 async def no_node_stops_while_another_is_down(run):
-    cluster = await old_cluster(run, tls=True, top='# node 1 { client = "127.0.0.1:1" }')
+    cluster = await old_cluster(run, FIFTH, tls=True,
+                                top='# node 1 { client = "127.0.0.1:1" }')
     node = ["--node", f"127.0.0.1:{cluster.nodes[1].client_port}", "--ca", f"{cluster.pki}/ca.pem"]
     cluster.tool("access", "close", *node)
     created = cluster.tool("user", "create", "upgrade", "--role", "operate", *node)
@@ -211,7 +212,7 @@ async def a_node_that_has_never_run_is_not_started(run):
     with contextlib.closing(Machines(run, cluster)) as machines:
         machines.set(1, ActiveState="inactive")
         await machines.upgrade(1).ends(CONFIG, "has never run")
-        for cluster.build in release_build(FOURTH), run.build:
+        for cluster.build in release_build(FOURTH), release_build(FIFTH), run.build:
             for command in (["format"], ["restore", "--from", "survivor", "--accept-loss"],
                             ["restore", "--from", "backup"]):
                 shutil.rmtree(cluster.data_dir(1), ignore_errors=True)

@@ -171,6 +171,25 @@ payledger erase --payment first --yes --json
 payledger payment get 00000000-0000-4000-8000-0000000000a1 --json
 payledgerd rebuild --config cluster.conf --node 1
 """
+SINCE_4AFD7926 = f"""
+payledger period window off --json
+payledger period zone +01:00 --json
+payledger period future 30d --json
+payledger call period.get --json
+payledger pay bank shop 1.00 EUR --effective-at 15.02.2020 {ID}f1 --json
+payledger pay bank shop 1.00 EUR --effective-at 2200-01-01 {ID}f2 --json
+payledger pay bank shop 1.00 EUR --effective-at 01/02/2020 {ID}f3 --json
+payledger trial-balance --month 2020-02 --json
+payledger trial-balance --year 2020 --group s --csv
+payledger account list --month 2020-02 --effective --csv
+payledger batch dated.csv --name august --date-order dmy --json
+payledger user update app --may period --json
+payledger rule create day --debit shop --max '9.00 EUR' --per day --restores-unapproved --json
+payledger erase --payment dated --related --dry-run --json
+payledger period zone off --json
+payledgerd proceed --config cluster.conf --node 1 --without 2
+"""
+DATED_CSV = "debit,credit,amount,currency,effective_at\nbank,shop,2.00,EUR,01/02/2020\n"
 
 
 def uuid(number):
@@ -258,13 +277,15 @@ def flags(build):
 def steps(checkout, build):
     third = os.path.exists(os.path.join(checkout, "sdk"))
     fourth = os.path.exists(os.path.join(checkout, "sdk", "go"))
+    fifth = os.path.exists(os.path.join(checkout, "docs", "internals", "reads.md"))
     first = not third and not os.path.exists(os.path.join(checkout, "docs", "batch.md"))
     yield {"cluster": "new", "name": "cluster for the examples"}
     yield from documented(checkout)
     yield {"cluster": "new", "name": "cluster for the commands"}
     more = "" if first else 'log_format = "json"  log_requests = 0  admin = "' + "1" * 64 + '"'
     more += "  confirm_results = true" * fourth
-    raft = "  snapshot_seconds = 60" * fourth
+    more += "  cached_accounts = 8  preferred_leader = 1" * fifth
+    raft = "  snapshot_seconds = 60" * fourth + "  peer_wait_seconds = 0" * fifth
     configs = {f"{name}.conf": CONFIG.format(*numbers, name=name, more=more, raft=raft)
                for name, numbers in BOUNDS.items()}
     for name, text in {**FILES, **configs}.items():
@@ -275,6 +296,9 @@ def steps(checkout, build):
     yield from commands(ONLY_CE315C18 if first else SINCE_BEB403E3)
     yield from commands(SINCE_75058D70 if third else "")
     yield from commands(SINCE_C8CE1963 if fourth else "")
+    if fifth:
+        yield {"write": "dated.csv", "name": "dated.csv", "text": DATED_CSV}
+        yield from commands(SINCE_4AFD7926)
     yield {"metrics": "all", "name": "metrics"}
     yield {"methods": "all", "name": "methods"}
     yield from flags(build)
