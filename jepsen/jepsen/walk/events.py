@@ -14,8 +14,9 @@ from .runbooks import Operator
 from .world import WATCH_S, World
 
 TRY_S = 2.5  # how long an event tries to get a payment through
-AIM_S = 9  # how long an event waits for a change of members; a replacement begins after 5 s
+AIM_S = 12  # how long an event waits for a change of members; a replacement begins after 5 s
 AIM_POLL_S = 0.01
+SLOW_MS = 50
 CHANGE_S = 0.3  # in this time a leader begins its next change of members
 GAPS_S = (0.05, 0.2, 0.5, 1.2)
 # A table, and three payments: one prepares, one writes to the table, one depends on that write.
@@ -360,12 +361,19 @@ class Events:
         # A growth has two steps of each kind, a replacement one, and a shrink two removals.
         grows = any(node not in world.core and node not in world.leaving for node in world.nodes)
         replaces = len(world.core) == len(world.nodes)
-        strike = rng.choice((self._cut_then_crash, self._cut_then_crash, self._stall_then_crash,
-                             self._drop_change, self._crash_anyone))
+        strike = rng.choice((
+            *(2 * [self._stall_then_crash, self._drop_change] if len(world.core) == 1 else []),
+            self._cut_then_crash, self._cut_then_crash, self._stall_then_crash, self._drop_change,
+            self._crash_anyone))
         wanted = rng.choice(("is receiving", "has caught up") if grows else
-                            ("is receiving", "is being removed", "is being removed",
-                             "has caught up") if replaces else ("is being removed",))
+                            ("is receiving", "is being removed", "has caught up", "has caught up")
+                            if replaces else ("is being removed",))
         count, seen = 1 if replaces else rng.choice((1, 2, 2)), len(world.changes)
+        # On slow links, the logged change is still on its way when the fault strikes.
+        if is_early := rng.random() < (0.7 if strike == self._cut_then_crash else 0.2):
+            leader = world.leader()
+            world.disturb("slow", leader, 0, tuple(
+                (leader.number, node.number) for node in world.nodes if node is not leader), SLOW_MS)
 
         def found() -> list[tuple[Machine, Machine, str]]:
             return [one for one in world.changes[seen:] if one[2].startswith(wanted)][count - 1:]
@@ -377,7 +385,7 @@ class Events:
         self.has_missed = len(world.changes) == seen
         if found():
             leader, subject, change = found()[0]
-            await asyncio.sleep(rng.choice((0, 1, 1)) * (world.plan.round_trip_ms + 20) / 1000)
+            await asyncio.sleep(0 if is_early else (world.plan.round_trip_ms + 20) / 1000)
             world.note(f"AIM {strike.__name__} after {leader} logged: {subject} {change}")
             world.counts["aimed fault"] += 1
             await strike(leader, subject)
@@ -402,8 +410,13 @@ class Events:
 
     async def _stall_then_crash(self, leader: Machine, _: Machine) -> None:
         self._stall(leader)
-        await asyncio.gather(asyncio.sleep(CHANGE_S), *(
-            self.payer.pay(node=leader) for _ in range(self.rng.randrange(2))))
+
+        async def pay_after(seconds: float) -> None:
+            await asyncio.sleep(seconds)
+            await self.payer.pay(node=leader)
+        count = self.rng.choice((0, 2, 4, 4))  # each becomes an entry of its own
+        await asyncio.gather(asyncio.sleep(CHANGE_S),
+                             *(pay_after(CHANGE_S * number / count) for number in range(count)))
         self._fell([leader], self.rng.random() < 0.5, lambda: 0)
         await self._restart(leader)
 

@@ -29,7 +29,7 @@ RESTART_S = 1.0
 RECONNECT_S = 2.0  # a node that was disturbed still counts as unreachable for so long
 PATIENCE_S = 90  # for whatever must happen; the product's longest pause is a minute
 RESTARTED_STATUSES = (74, 75)
-KEEPS_LOST_PAYMENTS = 76
+KEEPS_LOST_PAYMENTS, BAD_CONFIG = 76, 78
 RECOVERY_MARKERS = ("doubt", "needs-state", "replay", "damaged")
 ABSENCES = ("down", "off", "paused", "cut", "full")
 CHANGE_LINE = r"node (\d) (is being added|is receiving the log|has caught up|is being removed)"
@@ -110,7 +110,7 @@ class World:
     def spare(self) -> int:
         """How many more nodes may be absent. During a change of members this is an estimate."""
         voters = self.core if len(self.core) > 1 else self.nodes
-        return sum(node in voters and node not in self.copies and node not in self.rejoining
+        return sum(node in voters and not self.copies.get(node) and node not in self.rejoining
                    or len(voters) == 1 for node in self.present()) - len(voters) // 2 - 1
 
     def old(self) -> list[Machine]:
@@ -357,6 +357,9 @@ class World:
         if status in (0, BAD_DATA) and node in self.leaving and node.is_removed:
             self.retire(node, may_run=True)
             self.switch_off(node)
+        elif status == BAD_CONFIG and "add the other nodes to cluster.conf" in node.last_line:
+            self.counts["configuration on request"] += 1
+            self.site.install(node)
         elif status == KEEPS_LOST_PAYMENTS and node.number in self.abandoned():
             self.stranded.append(node)
         # A process that has only just begun has no handler for the signal to reload.
