@@ -4,6 +4,7 @@
 #include "node/tools/check.h"
 
 #include "base/system/progress.h"
+#include "consensus/raft/offline.h"
 #include "ledger/archive/replay.h"
 #include "ledger/scrub/scrub.h"
 #include "node/datadir/audit.h"
@@ -17,6 +18,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static enum exit_status failed(enum status status, const char *path, const char *what, char *error,
                                size_t error_size)
@@ -170,6 +172,21 @@ static enum exit_status files_check(const struct datadir *dir, struct audit_sour
     return is_disk ? EXIT_DISK : EXIT_DATA;
 }
 
+/* The first start creates the ledger before Raft runs, and the next start repeats that. */
+static bool has_never_run(const struct datadir *dir, struct consensus_end *end)
+{
+    char why[PATH_BYTES_MAX];
+    struct audit_source source = {.data = datadir_path(dir), .identity = datadir_identity(dir)};
+    struct consensus_end found = {0};
+    if (faccessat(datadir_fd(dir), "run", F_OK, 0) == 0 ||
+        survivor_end(&source, source.data, &found, why, sizeof(why)) != STATUS_OK ||
+        found.index > LOG_FORMATTED_INDEX) {
+        return false;
+    }
+    *end = found;
+    return true;
+}
+
 static enum exit_status ledger_check(const struct config *config, const struct datadir *dir,
                                      bool full, struct position *position,
                                      struct consensus_end *end, char *error, size_t error_size)
@@ -181,6 +198,10 @@ static enum exit_status ledger_check(const struct config *config, const struct d
     char what[512];
     struct ledger *ledger = NULL;
     enum status status = ledger_open(&ledger, &options, what, sizeof(what));
+    if (status != STATUS_OK && status != STATUS_FOREIGN && has_never_run(dir, end)) {
+        *position = (struct position){0};
+        return EXIT_DONE;
+    }
     if (status != STATUS_OK && status != STATUS_FOREIGN) {
         (void)snprintf(error, error_size, "%s", what);
         return exit_of(status);

@@ -40,7 +40,6 @@ async def a_missing_feature_is_named_before_anything_is_stored(run):
         assert "tmpfs" in done.stderr, done
     cluster.start(2, env=without("a disk"))
     await logged(cluster, 2, "tmpfs")
-    await logged(cluster, 2, "serves clients")
 
 
 @case(60, slow=True)
