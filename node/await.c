@@ -18,7 +18,7 @@ static const char *const PART = "node";
 
 struct await {
     struct node *node;
-    const char *host;
+    char host[HOST_BYTES_MAX + 1]; /* a copy, because a reload moves the configuration's */
     char port[8];
     bool for_clients;
     bool there;
@@ -143,7 +143,7 @@ static void pause_run(struct node *node)
 static void await_init(struct await *await, struct node *node, const char *host, uint16_t port)
 {
     await->node = node;
-    await->host = host;
+    (void)snprintf(await->host, sizeof await->host, "%s", host);
     (void)snprintf(await->port, sizeof await->port, "%u", (unsigned)port);
 }
 

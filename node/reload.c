@@ -7,6 +7,7 @@
 #include "base/system/log.h"
 #include "node/config/config_change.h"
 #include "node/config/credentials.h"
+#include "node/recovery/recovery.h"
 
 #include <stdlib.h>
 
@@ -53,15 +54,18 @@ static bool reload_connections(struct node *node, const struct config *fresh)
     return true;
 }
 
-/* Who gives a state, and whose voices confirm it, is settled at the start. */
-static void strangers_tell(struct node *node)
+/* A start settles who may send a state, and who confirms it. Other nodes need another start. */
+static void start_repeat(struct node *node, uint32_t nodes_count)
 {
+    bool differs = node->config->nodes_count != nodes_count;
     for (uint32_t i = 0; i < node->config->nodes_count; i++) {
         const uint32_t id = node->config->nodes[i].id;
-        if (id != node->id && node_peer(node, id) == NULL) {
-            log_warn(PART, "needs a restart: until then, node %u is not used for state transfers",
-                     id);
-        }
+        differs = differs || (id != node->id && node_peer(node, id) == NULL);
+    }
+    if (differs) {
+        log_info(PART, "restarting, because cluster.conf names other nodes");
+        node_give_up(node);
+        node_restart(node);
     }
 }
 
@@ -69,6 +73,7 @@ static void reload_adopt(struct node *node, const struct config *fresh, const st
 {
     char pending[CONFIG_ERROR_BYTES];
     struct consensus_options options;
+    const uint32_t nodes_count = node->config->nodes_count;
     config_pending(node->config, fresh, pending);
     config_adopt(node->config_own, fresh);
     log_set_level(node->config->log);
@@ -84,7 +89,7 @@ static void reload_adopt(struct node *node, const struct config *fresh, const st
         log_warn(PART, "needs a restart: %s", pending);
     }
     if (node->ledger == NULL) {
-        strangers_tell(node);
+        start_repeat(node, nodes_count);
     }
 }
 
