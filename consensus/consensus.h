@@ -67,6 +67,20 @@ struct consensus_end {
     uint64_t index;
 };
 
+enum { MEMBERS_MAX = 2 * NODES_MAX }; /* for a moment a node has two lives */
+
+struct consensus_voters {
+    uint64_t raft_ids[MEMBERS_MAX];
+    uint32_t count;
+};
+
+/* A log entry that changes who votes. */
+struct voters_change {
+    struct consensus_end at;
+    uint64_t before_index; /* of the committed entry that named the voters before */
+    struct consensus_voters before, after;
+};
+
 /* A member's statement that it has not left a term yet. */
 struct term_confirmation {
     uint64_t raft_id;
@@ -122,8 +136,10 @@ struct consensus_callbacks {
      * owner notes it durably. May be NULL.
      */
     void (*on_cut)(void *data, const struct consensus_end *end);
-    /* The log is about to store a membership change at `at`. May be NULL. */
-    void (*on_change)(void *data, const struct consensus_end *at);
+    /* May this node lead if it is the only voter? NULL: it may. */
+    bool (*may_stand)(void *data);
+    /* The log is about to store this change. May be NULL. */
+    void (*on_change)(void *data, const struct voters_change *change);
     /*
      * An entry that was loaded at the start, and is not applied, is about to leave the log. Called
      * for the last RAFT_LOADED_TAIL_BYTES of such entries. May be NULL.
@@ -292,8 +308,6 @@ void consensus_pause(struct consensus *consensus, bool pause);
 
 /* ---- members of the cluster, as raft's log has them (members.c) */
 
-enum { MEMBERS_MAX = 2 * NODES_MAX }; /* for a moment a node has two lives */
-
 enum member_role {
     MEMBER_VOTER,
     MEMBER_STANDBY, /* has the log, or gets it, and does not count */
@@ -317,6 +331,8 @@ struct consensus_members {
 void consensus_members(const struct consensus *consensus, struct consensus_members *members);
 /* Is this very life of a node one of them, in whatever role? */
 bool consensus_is_member(const struct consensus_members *members, uint64_t raft_id);
+struct consensus_voters consensus_voters(const struct consensus *consensus);
+bool consensus_voters_have(const struct consensus_voters *voters, uint64_t raft_id);
 
 /* A node is reached there: it has said so itself. */
 void consensus_move(struct consensus *consensus, const struct consensus_peer *peer);
@@ -343,11 +359,22 @@ enum member_change {
 
 /*
  * Proposes one change, while this node's epoch runs. STATUS_OK: whether it comes about the members
- * say. STATUS_AGAIN: another one is not committed yet, or who is to vote lacks entries.
- * STATUS_NOT_LEADER.
+ * say. STATUS_AGAIN: another one is not committed yet, or who is to vote lacks entries, or the
+ * voters would change before the whole log is committed. STATUS_NOT_LEADER.
  */
 enum status MUST_CHECK consensus_change(struct consensus *consensus, enum member_change change,
                                         uint64_t raft_id);
+
+/*
+ * A node without a leader appends a change to these voters, without a quorum. The entry has a term
+ * far above `seen_term`, so it replaces whatever absent nodes have after this log's end. `peer` is
+ * any reachable peer. False: the log is being written, and nothing has changed. From the loop.
+ */
+bool consensus_force_voters(struct consensus *consensus, const struct consensus_voters *voters,
+                            uint32_t peer, uint64_t seen_term);
+
+/* The content of the file `members`, valid until the loop runs. Empty if it was never written. */
+struct text consensus_members_file(const struct consensus *consensus);
 
 /* Hands leadership to a peer (0: a connected one). on_role tells the end; gives up after an
  * election timeout. STATUS_NOT_LEADER where this node does not lead, STATUS_AGAIN while an earlier

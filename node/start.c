@@ -6,6 +6,7 @@
 
 #include "node/await.h"
 #include "node/datadir/convert.h"
+#include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
 #include "node/datadir/replay_marker.h"
 #include "node/recovery/recovery.h"
@@ -13,7 +14,9 @@
 #include "node/transfer/transfer.h"
 #include "node/wiring.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 static const char *const PART = "node";
 
@@ -24,9 +27,6 @@ struct start {
     enum status need; /* STATUS_OK: `wanted` must be fetched. STATUS_NOT_FOUND: nothing must. */
     struct consensus_manifest wanted; /* index 0: any state, because the own ledger is corrupt */
     bool is_offered;                  /* it is only an offer, which may be dropped */
-    bool must_rejoin;                 /* the Raft log may have lost writes */
-    bool can_resume;                  /* but nothing suggests that its term or vote is lost */
-    bool log_loads;
 };
 
 enum exit_status start_exit(enum status status)
@@ -69,6 +69,10 @@ static enum exit_status ledger_start(struct start *start)
         log_error(PART, "%s", error);
         return start_exit(status);
     }
+    if (!directory_sync(options.path)) { /* LMDB does not flush the name of a new file */
+        log_error(PART, "%s: %s", options.path, strerror(errno));
+        return EXIT_DISK;
+    }
     node->opened_index = ledger_written(node->ledger).index;
     fault_log_index(damage_opened_index(node));
     damage_check(node, start->is_offered, opening_ms);
@@ -106,7 +110,7 @@ static enum exit_status ledger_start(struct start *start)
 
 static bool is_copied(const struct node *node)
 {
-    return !datadir_is_doubted(node->dir) && datadir_place(node->dir) == IDENTITY_COPIED;
+    return doubt_verdict(node) == VERDICT_COPY && !datadir_is_doubted(node->dir);
 }
 
 static void waiting_show(struct node *node, bool runs_twice)
@@ -136,15 +140,25 @@ static void waiting_tell(const struct node *node, bool runs_twice)
     const bool is_copy = is_copied(node);
     log_warn(PART,
              "cannot rejoin the cluster yet: no up-to-date leader found among the other nodes. "
-             "Start them; this node keeps retrying. %sIf quorum is permanently lost, use "
-             "`payledgerd restore --accept-loss` (docs/operations/recovery.md)",
+             "Start them; this node keeps retrying. %sIf a node is lost, run `payledger status` "
+             "and see docs/operations/recovery.md",
              is_copy ? "If this directory was copied while the node was stopped, and the original "
                        "never ran again, stop this process and run `payledgerd moved`. "
                      : "");
 }
 
+static struct rejoin_answer answer_read(const struct copy_question *question)
+{
+    const uint32_t size = get_u32(question->answer + COPY_RESUME_BYTES);
+    return (struct rejoin_answer){
+        .verdict = question->answered ? (enum copy_verdict)question->answer[0] : COPY_DENIED,
+        .term = get_u64(question->answer + 1),
+        .members = {(const char *)question->answer + COPY_RESUME_BYTES + 4,
+                    size <= COPY_MEMBERS_FILE_BYTES ? size : 0}};
+}
+
 /* Asks those that cluster.conf names now: it may have been reloaded. True: this node runs twice. */
-static bool leader_seek(struct node *node, uint64_t stored_term, bool log_loads)
+static bool leader_seek(struct node *node, const struct rejoin_ask *ask)
 {
     bool runs_twice = false;
     for (uint32_t i = 0; i < node->config->nodes_count && node->stop == STOP_NO; i++) {
@@ -156,16 +170,14 @@ static bool leader_seek(struct node *node, uint64_t stored_term, bool log_loads)
         node_consensus_options(node, node->config, node->addresses, &options);
         struct copy_question question = {.size = COPY_ASK_BYTES};
         put_u32(question.bytes, COPY_MAGIC_LEADS);
-        put_u64(question.bytes + 4, node->opened_index);
-        put_u64(question.bytes + 12, stored_term);
+        put_u64(question.bytes + 4, ask->index);
+        put_u64(question.bytes + 12, ask->term);
+        put_u32(question.bytes + 20, ask->flags);
         copy_question_ask(node, &options, peer, &question);
-        runs_twice = runs_twice || (question.answered && question.answer[0] == COPY_RUNS_TWICE);
-        if (question.answered && question.answer[0] == COPY_LEADS && node->stop == STOP_NO) {
-            doubt_new_life(node, peer);
-        }
-        if (question.answered && question.answer[0] == COPY_RESUME && stored_term != 0 &&
-            node->stop == STOP_NO) {
-            resume_run(node, get_u64(question.answer + 1), log_loads);
+        const struct rejoin_answer answer = answer_read(&question);
+        runs_twice = runs_twice || answer.verdict == COPY_RUNS_TWICE;
+        if (node->stop == STOP_NO) {
+            rejoin_heed(node, peer, ask, &answer);
         }
     }
     return runs_twice;
@@ -176,18 +188,21 @@ static enum exit_status rejoin_await(struct start *start)
 {
     struct node *node = start->node;
     if (node->peers_count == 0) {
-        log_error(PART,
-                  "cannot rejoin: the cluster has no other node. To continue with this ledger, use "
-                  "`payledgerd backup` and `restore` (docs/operations/recovery.md)");
+        log_error(
+            PART,
+            "cannot rejoin: the cluster has no other node. If it has grown, add the others to "
+            "cluster.conf. Otherwise use `payledgerd backup` and `restore` to continue with "
+            "this ledger (docs/operations/recovery.md)");
         return EXIT_DATA;
     }
-    const uint64_t term = start->can_resume ? resume_term(node, start->log_loads) : 0;
+    struct rejoin_ask ask = rejoin_ask_make(node);
+    const uint64_t term = ask.term;
     const uint64_t resume_at_ms = clock_monotonic_ms(node->clock) + RESUME_AFTER_MS;
     uint64_t tell_at_ms = 0;
     waiting_show(node, false);
     while (node->stop == STOP_NO) {
-        const bool runs_twice = leader_seek(
-            node, clock_monotonic_ms(node->clock) >= resume_at_ms ? term : 0, start->log_loads);
+        ask.term = clock_monotonic_ms(node->clock) >= resume_at_ms ? term : 0;
+        const bool runs_twice = leader_seek(node, &ask);
         waiting_show(node, runs_twice);
         if (clock_monotonic_ms(node->clock) >= tell_at_ms) {
             tell_at_ms = clock_monotonic_ms(node->clock) + LEADERLESS_LOG_MS;
@@ -198,52 +213,43 @@ static enum exit_status rejoin_await(struct start *start)
     return EXIT_DONE;
 }
 
-/* A corrupt or missing Raft log leads to a rejoin. Any other failure ends the start. */
-static enum exit_status log_failed(struct start *start, enum status status, const char *error)
+static bool trusts_log(const struct start *start)
 {
-    log_error(PART, "%s", error);
-    start->must_rejoin = status == STATUS_CORRUPT || status == STATUS_NOT_FOUND;
-    return start->must_rejoin ? EXIT_DONE : start_exit(status);
+    return doubt_verdict(start->node) <= VERDICT_RESTRICT;
 }
 
 static enum exit_status log_audit(struct start *start)
 {
-    char error[DATADIR_ERROR_BYTES];
-    const enum status status = doubt_audit(start->node, error, sizeof(error));
-    start->must_rejoin = doubt_look(start->node);
-    if (start->must_rejoin) {
-        /* The quorum that was to admit this node may have ended since. */
-        start->can_resume = status == STATUS_OK && datadir_doubts_log_only(start->node->dir);
-        start->log_loads = true;
-        return EXIT_DONE;
-    }
-    probe_tell(start->node->port.probe, "the node is starting: loading the Raft log");
-    start->options->applied_index = doubt_applied_index(start->node);
-    start->can_resume = status == STATUS_NOT_FOUND;
-    return status == STATUS_OK ? EXIT_DONE : log_failed(start, status, error);
+    const enum status status = doubt_audit(start->node);
+    return status == STATUS_OK ? EXIT_DONE : start_exit(status);
 }
 
 static enum exit_status raft_start(struct start *start)
 {
     struct node *node = start->node;
     char error[DATADIR_ERROR_BYTES];
+    probe_tell(node->port.probe, "the node is starting: loading the Raft log");
+    start->options->applied_index = doubt_applied_index(node);
     const enum status status =
         consensus_open(&node->consensus, start->options, error, sizeof(error));
     if (status != STATUS_OK) {
-        start->can_resume = true; /* the audit has checked the term and the vote */
-        return log_failed(start, status, error);
+        log_error(PART, "%s", error);
+        doubt_log_refused(node);
+        return status == STATUS_CORRUPT || status == STATUS_NOT_FOUND ? EXIT_DONE
+                                                                      : start_exit(status);
     }
-    if (!node_log_is_whole(node)) {
+    doubt_log_loaded(node);
+    if (!trusts_log(start)) {
         consensus_close(node->consensus, NULL, NULL); /* before the loop lets it hear anybody */
         node->consensus = NULL;
-        start->must_rejoin = true;
-        start->can_resume = short_log_is_expected(node);
-        start->log_loads = true;
         return EXIT_DONE;
     }
     const bool seemed_alone = node->peers_count == 0;
     told_begin(node);
-    if (seemed_alone && node->peers_count > 0 && doubt_look(node)) {
+    if (seemed_alone && node->peers_count > 0) {
+        doubt_peers_met(node);
+    }
+    if (!trusts_log(start)) {
         log_error(PART, "the cluster has grown: add the other nodes to cluster.conf so that this "
                         "node can rejoin");
         return EXIT_CONFIG;
@@ -371,14 +377,9 @@ static bool has_state(const struct start *start)
     return !needs_state(start);
 }
 
-static bool trusts_log(const struct start *start)
-{
-    return !start->must_rejoin;
-}
-
 static bool doubts_log(const struct start *start)
 {
-    return start->must_rejoin;
+    return !trusts_log(start);
 }
 
 /*

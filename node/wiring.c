@@ -99,6 +99,7 @@ void node_tick(struct node *node, uint64_t now_ns)
     forward_tick(node, now_ns);
     read_index_tick(node, now_ns);
     confirm_tick(node, now_ns);
+    waiver_tick(node, now_ns);
     told_tick(node);
     membership_tick(node, now_ns);
     gossip_tick(node, now_ns);
@@ -165,7 +166,7 @@ static void item_handle(struct node *node, uint32_t peer, bool is_member,
         break;
     case LINK_PROCEED:
         if (is_member) {
-            proceed_heed(node, item->ticket);
+            proceed_heed(node, item->ticket, item->without);
         }
         break;
     case LINK_UNKNOWN:
@@ -250,6 +251,7 @@ struct consensus_callbacks node_consensus_callbacks(void)
                                         .on_link = node_on_link,
                                         .on_copy = copy_on_stream,
                                         .may_hear = told_may_hear,
+                                        .may_stand = told_may_stand,
                                         .on_offer = offer_look,
                                         .on_cut = told_on_cut,
                                         .on_change = short_log_on_change,

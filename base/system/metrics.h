@@ -143,7 +143,11 @@
            "Backup directories of this node that have lost files")                                 \
     METRIC(SHORTAGE, "payledger_shortage", GAUGE,                                                  \
            "Number of the resource for which a client has just had to give way, or 0")             \
-    METRIC(SHORTAGE_USER, "payledger_shortage_user", GAUGE, "Number of that client's user, or 0")
+    METRIC(SHORTAGE_USER, "payledger_shortage_user", GAUGE, "Number of that client's user, or 0")  \
+    METRIC(UNHEARD_NODE, "payledger_unheard_node", GAUGE,                                          \
+           "Node whose log this restricted node waits for without a leader or quorum, or 0")       \
+    METRIC(COPIED_NODE, "payledger_copied_node", GAUGE,                                            \
+           "Node that waits with a copied data directory while there is no leader, or 0")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

@@ -10,15 +10,18 @@
  * knows it for a while. Then it would go back too far. A leader proposes a change only when the one
  * before is committed, so whose log has the one behind the other knows it.
  *
- * A standby that was just given its vote does not know it yet. If the leader dies in that moment,
- * the others need its vote. Who may ask counts only those whom it knows as voters; and a standby
- * keeps log, term and vote as everybody does. So it votes where nobody leads.
+ * A node may have a vote that its own log does not show: it was just promoted, or its log has lost
+ * that entry. If the leader dies, the others need that vote. A candidate counts only the voters
+ * that it knows, and every node keeps log, term and vote. So any node votes while it hears no
+ * leader.
  */
 #include "consensus/raft/internal.h"
 
 #include "base/check.h"
 #include "base/mutant.h"
 #include "base/system/log.h"
+
+#include <string.h>
 
 unsigned changes_sendable(const struct raft_append_entries *append)
 {
@@ -72,30 +75,16 @@ static bool change_prepare(const struct consensus *consensus,
     return true;
 }
 
-static struct raft_server *own_server(const struct raft *raft)
-{
-    for (unsigned i = 0; i < raft->configuration.n; i++) {
-        if (raft->configuration.servers[i].id == raft->id) {
-            return &raft->configuration.servers[i];
-        }
-    }
-    return NULL;
-}
-
-static bool is_asked_as_a_standby(const struct guard *guard, const struct raft_message *message)
+static bool is_asked_without_a_vote(const struct guard *guard, const struct raft_message *message)
 {
     const struct raft *raft = guard->raft;
-    const struct raft_server *self = own_server(raft);
-    return message->type == RAFT_REQUEST_VOTE && self != NULL && self->role == RAFT_STANDBY &&
+    if (message->type != RAFT_REQUEST_VOTE || raft->state != RAFT_FOLLOWER) {
+        return false;
+    }
+    const struct consensus_voters voters = members_voters(&raft->configuration);
+    return !consensus_voters_have(&voters, raft->id) &&
            (raft->now - guard->heard_at >= raft->election_timeout ||
             failover_is_leaderless(consensus_of(guard->io)));
-}
-
-static void own_role_set(const struct raft *raft, int role)
-{
-    struct raft_server *self = own_server(raft);
-    assert(self != NULL); /* a request for a vote changes no members */
-    self->role = role;
 }
 
 void changes_deliver(struct guard *guard, struct raft_message *message)
@@ -105,15 +94,88 @@ void changes_deliver(struct guard *guard, struct raft_message *message)
         message_drop(message);
         return;
     }
-    if (!is_asked_as_a_standby(guard, message) || MUTANT("standby-never-votes")) {
+    if (!is_asked_without_a_vote(guard, message) || MUTANT("standby-never-votes")) {
         guard->recv(guard->io, message);
         return;
     }
     /* Else raft would wait for the leader that it last heard. */
     message->request_vote.disrupt_leader = true;
-    own_role_set(guard->raft, RAFT_VOTER);
+    struct raft *raft = guard->raft;
+    const struct raft_configuration members = raft->configuration; /* a vote changes no members */
+    struct raft_server self = {.id = raft->id, .address = raft->address, .role = RAFT_VOTER};
+    raft->configuration = (struct raft_configuration){.servers = &self, .n = 1};
     guard->recv(guard->io, message);
-    own_role_set(guard->raft, RAFT_STANDBY);
+    raft->configuration = members;
+}
+
+void changes_announce(const struct consensus *consensus, struct consensus_end at)
+{
+    const struct raft *raft = consensus->raft;
+    const struct voters_change change = {.at = at,
+                                         .before_index = raft->configuration_committed_index,
+                                         .before = members_voters(&raft->configuration_committed),
+                                         .after = members_voters(&raft->configuration)};
+    const bool is_same =
+        change.before.count == change.after.count &&
+        memcmp(change.before.raft_ids, change.after.raft_ids, sizeof(change.after.raft_ids)) == 0;
+    if (!is_same && consensus->callbacks.on_change != NULL) {
+        consensus->callbacks.on_change(consensus->data, &change);
+    }
+}
+
+/* These voters, and the members that have no vote now or then. */
+static struct raft_entry *forced_entry(const struct raft *raft,
+                                       const struct consensus_voters *voters, raft_term term)
+{
+    struct raft_configuration members;
+    raft_configuration_init(&members);
+    struct raft_entry *entry = raft_calloc(1, sizeof(*entry));
+    bool done = entry != NULL;
+    for (uint32_t i = 0; done && i < voters->count; i++) {
+        char address[RAFT_ADDRESS_BYTES];
+        consensus_address(voters->raft_ids[i], address);
+        done = raft_configuration_add(&members, voters->raft_ids[i], address, RAFT_VOTER) == 0;
+    }
+    for (unsigned i = 0; done && i < raft->configuration.n; i++) {
+        const struct raft_server *server = &raft->configuration.servers[i];
+        done = server->role == RAFT_VOTER || consensus_voters_have(voters, server->id) ||
+               raft_configuration_add(&members, server->id, server->address, server->role) == 0;
+    }
+    if (!done || raft_configuration_encode(&members, &entry->buf) != 0) {
+        fail_stop(EXIT_DISK, "raft", "out of memory");
+    }
+    raft_configuration_close(&members);
+    entry->term = term;
+    entry->type = RAFT_CHANGE;
+    entry->batch = entry->buf.base;
+    return entry;
+}
+
+/* libraft takes the entry from a message, as if the peer led that term. */
+bool consensus_force_voters(struct consensus *consensus, const struct consensus_voters *voters,
+                            uint32_t peer, uint64_t seen_term)
+{
+    struct raft *raft = consensus->raft;
+    const raft_index last = raft_last_index(raft);
+    assert(raft->state != RAFT_LEADER && seen_term >= raft->current_term && last != 0);
+    if (consensus->closing || raft->last_stored < last || raft->snapshot.installing) {
+        return false;
+    }
+    const raft_term term = seen_term + RAFT_FORCED_TERMS;
+    const uint64_t raft_id = endpoint_raft_id(&consensus->endpoint, peer);
+    char address[RAFT_ADDRESS_BYTES];
+    consensus_address(raft_id, address);
+    struct raft_message message = {
+        .type = RAFT_APPEND_ENTRIES,
+        .server_id = raft_id,
+        .server_address = address,
+        .append_entries = {.term = term,
+                           .prev_log_index = last,
+                           .prev_log_term = consensus_term_at(consensus, last),
+                           .entries = forced_entry(raft, voters, term),
+                           .n_entries = 1}};
+    changes_deliver(&consensus->guard, &message);
+    return true;
 }
 
 bool changes_are_open(const struct raft *raft, raft_index index)

@@ -160,5 +160,7 @@ void failover_tick(struct raft_io *io)
         greet_followers(consensus, now);
         stand_if_due(consensus, now);
     }
-    consensus->failover.tick(io);
+    if (!sole_voter_waits(consensus)) {
+        consensus->failover.tick(io);
+    }
 }

@@ -132,11 +132,10 @@ static void guard_count_append(struct guard *guard, const struct raft_entry entr
 static void guard_change_announce(const struct guard *guard, const struct raft_entry entries[],
                                   unsigned count)
 {
-    const struct consensus *consensus = consensus_of(guard->io);
-    for (unsigned i = count; i-- > 0 && consensus->callbacks.on_change != NULL;) {
+    for (unsigned i = count; i-- > 0;) {
         if (entries[i].type == RAFT_CHANGE) {
-            const struct consensus_end at = {entries[i].term, guard->append_next + i};
-            consensus->callbacks.on_change(consensus->data, &at);
+            changes_announce(consensus_of(guard->io),
+                             (struct consensus_end){entries[i].term, guard->append_next + i});
             return;
         }
     }

@@ -130,6 +130,19 @@ void changes_deliver(struct guard *guard, struct raft_message *message);
 /* Is a change of the members applied up to this index that does not count as committed yet? Then
  * raft would file a snapshot with other members. */
 bool changes_are_open(const struct raft *raft, raft_index index);
+/* Calls on_change if the entry at `at`, which the log is about to store, changes the voters. */
+void changes_announce(const struct consensus *consensus, struct consensus_end at);
+
+/* ---- members.c */
+struct consensus_voters members_voters(const struct raft_configuration *members);
+
+/* ---- sole_voter.c */
+/* As raft_start, but a sole voter starts as a follower. */
+int sole_voter_start(struct raft *raft);
+/* Is this node the only voter, and not the leader? libraft must then get no tick. */
+bool sole_voter_waits(const struct consensus *consensus);
+/* Makes such a node the leader of a new term, once it may. From outside of raft's calls. */
+void sole_voter_stand(struct consensus *consensus);
 
 /* ---- snapshot.c */
 /* Does a leader offer a snapshot whose state the owner does not have yet? */

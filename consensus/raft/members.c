@@ -45,6 +45,38 @@ bool consensus_is_member(const struct consensus_members *members, uint64_t raft_
     return false;
 }
 
+struct consensus_voters members_voters(const struct raft_configuration *members)
+{
+    struct consensus_voters voters = {0};
+    for (unsigned i = 0; i < members->n && voters.count < MEMBERS_MAX; i++) {
+        if (members->servers[i].role == RAFT_VOTER) {
+            voters.raft_ids[voters.count++] = members->servers[i].id;
+        }
+    }
+    return voters;
+}
+
+struct consensus_voters consensus_voters(const struct consensus *consensus)
+{
+    return members_voters(&consensus->raft->configuration);
+}
+
+bool consensus_voters_have(const struct consensus_voters *voters, uint64_t raft_id)
+{
+    for (uint32_t i = 0; i < voters->count; i++) {
+        if (voters->raft_ids[i] == raft_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct text consensus_members_file(const struct consensus *consensus)
+{
+    const struct snapshot_meta *members = &consensus->watch.members;
+    return (struct text){(const char *)members->bytes, members->size};
+}
+
 void consensus_move(struct consensus *consensus, const struct consensus_peer *peer)
 {
     endpoint_move(&consensus->endpoint, peer);
@@ -102,6 +134,13 @@ enum status consensus_change(struct consensus *consensus, enum member_change cha
                                                   match != raft_last_index(raft));
     if (raft->configuration_uncommitted_index != 0 || (behind && !MUTANT("votes-while-behind"))) {
         return STATUS_AGAIN; /* raft would begin rounds of its own to bring it up to date */
+    }
+    /* Each entry is then committed by the voters that its own log names (safe_end.h relies on it).
+     */
+    const struct consensus_voters voters = consensus_voters(consensus);
+    if ((change == MEMBER_VOTE || consensus_voters_have(&voters, raft_id)) &&
+        raft->commit_index < raft_last_index(raft) && !MUTANT("voters-change-early")) {
+        return STATUS_AGAIN;
     }
     const int error = change_submit(consensus, change, raft_id);
     if (error == RAFT_NOTLEADER || error == RAFT_CANTCHANGE) {

@@ -6,6 +6,7 @@
 #include "consensus/consensus.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "base/system/log.h"
 #include "consensus/raft/internal.h"
 
@@ -49,7 +50,11 @@ uint32_t consensus_leader(const struct consensus *consensus)
     const struct guard *guard = &consensus->guard;
     const bool heard =
         guard->heard_leader == id && guard->heard_term == raft_current_term(consensus->raft);
-    return heard ? consensus_number(id) : 0;
+    /* libraft forgets a silent leader only by standing for election, which a non-voter never does.
+     */
+    const bool is_silent = consensus->io.time(consensus->raft->io) - guard->heard_at >
+                           (raft_time)RAFT_LEADER_SILENT_TIMEOUTS * consensus->election_timeout_ms;
+    return heard && (!is_silent || MUTANT("silent-leader-kept")) ? consensus_number(id) : 0;
 }
 
 static void consensus_transferred(struct raft_transfer *request)
@@ -177,6 +182,7 @@ void consensus_watch(struct consensus *consensus)
     if (consensus->closing) {
         return;
     }
+    sole_voter_stand(consensus);
     enum consensus_role role = consensus_role(consensus);
     uint64_t term = consensus_term(consensus);
     uint32_t leader = consensus_leader(consensus);
@@ -406,7 +412,7 @@ enum status consensus_start_core(struct consensus *consensus,
                  options->election_timeout_ms);
     snapshots_install(&consensus->snapshots, consensus->raft, options->snapshot_bytes,
                       options->snapshot_trailing);
-    failure = raft_start(consensus->raft);
+    failure = sole_voter_start(consensus->raft);
     if (failure != 0) {
         (void)snprintf(error, error_size, "Raft log in %s: %s%s", options->dir,
                        raft_errmsg(consensus->raft), consensus_hint(raft_errmsg(consensus->raft)));

@@ -103,7 +103,7 @@ void proceed_open(struct node *node);
 /* Each TICK_MS. */
 void proceed_tick(struct node *node, uint64_t now_ns);
 /* A peer passes the operator's command on. It ends only a wait of the same kind. */
-void proceed_heed(struct node *node, uint64_t kind);
+void proceed_heed(struct node *node, uint64_t kind, uint32_t without);
 
 /* ---- clocks.c */
 void clocks_open(struct node *node);

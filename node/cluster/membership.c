@@ -136,7 +136,7 @@ static void change_log(const struct members_step *step)
              id);
 }
 
-/* A vote waits for the last entries to arrive: no more are added for a moment. */
+/* The voters change once the last entries have arrived: no more are added for a moment. */
 static void hold_begin(struct node *node, uint64_t now_ns)
 {
     if (core_held_until(node) == 0 && now_ns >= node->membership->hold_next_ns) {
@@ -155,8 +155,12 @@ static void members_look(struct node *node, uint64_t now_ns)
     consensus_members(node->consensus, &members);
     struct members_view view = {.own_id = datadir_identity(node->dir)->raft_id,
                                 .last_index = consensus_last_index(node->consensus)};
-    view.nodes[view.nodes_count++] = (struct members_node){
-        .id = node->id, .raft_id = view.own_id, .reachable = true, .alone = true};
+    view.nodes[view.nodes_count++] =
+        (struct members_node){.id = node->id,
+                              .raft_id = view.own_id,
+                              .reachable = true,
+                              .alone = true,
+                              .unwanted = is_wished(node, MEMBERS_REMOVE, node->id)};
     for (uint32_t i = 0; i < node->peers_count; i++) {
         view.nodes[view.nodes_count++] = node_seen(node, &node->peers[i], now_ns);
     }
@@ -167,9 +171,9 @@ static void members_look(struct node *node, uint64_t now_ns)
     const enum status status = consensus_change(node->consensus, step.change, step.raft_id);
     if (status == STATUS_OK) {
         change_log(&step);
-        node->membership->hold_ms = 0;
+        node->membership->hold_ms = node->membership->hold_next_ns = 0;
         core_hold(node, 0);
-    } else if (status == STATUS_AGAIN && step.change == MEMBER_VOTE) {
+    } else if (status == STATUS_AGAIN) {
         hold_begin(node, now_ns);
     }
 }

@@ -22,7 +22,9 @@ enum wait_kind { WAIT_NONE = 0, WAIT_LOG = 1, WAIT_TIE = 2, WAIT_SNAPSHOT = 3 };
 
 struct proceed {
     uint64_t look_at_ns;
-    uint64_t wanted; /* this wait ends at the next look, when the peers have been told */
+    uint64_t wanted;  /* this wait ends at the next look, when the peers have been told */
+    uint32_t without; /* the node that the command named; 0 if a peer's release does not say */
+    bool is_origin;   /* the command ran beside this node */
 };
 
 void proceed_open(struct node *node)
@@ -30,9 +32,10 @@ void proceed_open(struct node *node)
     node->proceed = node_state_new(node, sizeof(*node->proceed));
 }
 
-void proceed_heed(struct node *node, uint64_t kind)
+void proceed_heed(struct node *node, uint64_t kind, uint32_t without)
 {
     node->proceed->wanted = kind;
+    node->proceed->without = without;
 }
 
 static bool is_absent(const struct peer_state *peer, uint64_t now_ns)
@@ -56,12 +59,9 @@ static uint32_t deciding_find(const struct node *node, uint64_t now_ns)
     return 0;
 }
 
-static void waits_end(struct node *node, enum wait_kind kind, uint32_t deciding)
+static void agreement_wait_end(struct node *node, enum wait_kind kind, uint32_t deciding)
 {
-    if (kind == WAIT_LOG) {
-        short_log_proceed(node);
-        resume_proceed(node);
-    } else if (kind == WAIT_TIE) {
+    if (kind == WAIT_TIE) {
         transfer_redecide(node);
     } else if (kind == WAIT_SNAPSHOT) {
         const struct position own = ledger_thread_position(node->ledger_thread);
@@ -73,17 +73,54 @@ static void waits_end(struct node *node, enum wait_kind kind, uint32_t deciding)
     }
 }
 
-/* A peer that has resumed on the operator's command would wait again, now with a torn log. */
-static void resumed_tell(struct node *node)
+/* Returns the node whose log this one waits for, or 0. */
+static uint32_t log_waits_show(struct node *node, uint64_t now_ns)
 {
+    const struct short_log_wait own = short_log_wait(node);
+    const uint32_t blocking = own.blocks                  ? own.awaited
+                              : resume_awaited(node) != 0 ? resume_awaited(node)
+                                                          : promote_awaited(node);
+    metric_set(&node->metrics, METRIC_AWAITED_NODE, blocking);
+    metric_set(&node->metrics, METRIC_UNHEARD_NODE, blocking == 0 ? own.awaited : 0);
+    metric_set(&node->metrics, METRIC_COPIED_NODE,
+               node_leader_is_known(node, now_ns) ? 0 : rejoin_copy(node));
+    return blocking != 0 ? blocking : own.awaited;
+}
+
+static void peers_tell(struct node *node, enum wait_kind kind, uint32_t without)
+{
+    const struct link_item item = {.kind = LINK_PROCEED, .ticket = kind, .without = without};
     for (uint32_t i = 0; i < node->peers_count; i++) {
-        struct peer_state *peer = &node->peers[i];
-        peer->log.may_resume = peer->log.may_resume && node->leader == 0;
-        if (peer->log.may_resume) {
-            short_log_proceed(node);
-            peer_item(node, peer->id,
-                      &(struct link_item){.kind = LINK_PROCEED, .ticket = WAIT_LOG});
+        peer_item(node, node->peers[i].id, &item);
+    }
+}
+
+/* A command may name the awaited node, or any absent voter. */
+static bool may_waive(struct node *node, uint32_t id, uint32_t awaited, uint64_t now_ns)
+{
+    const struct peer_state *peer = node_peer(node, id);
+    return id != 0 && (id == awaited || (peer != NULL && is_absent(peer, now_ns)));
+}
+
+static void log_command_take(struct node *node, uint32_t awaited, uint64_t now_ns)
+{
+    struct proceed *proceed = node->proceed;
+    const uint32_t told = proceed->without != 0 ? proceed->without : awaited;
+    if (proceed->wanted == WAIT_LOG && may_waive(node, told, awaited, now_ns)) {
+        waiver_grant(node, told);
+    }
+    for (uint32_t i = 0; i < node->peers_count && awaited != 0; i++) {
+        const uint32_t id = node->peers[i].id;
+        if (may_waive(node, id, awaited, now_ns) &&
+            proceed_request_take(datadir_fd(node->dir), id)) {
+            waiver_grant(node, id);
+            proceed->is_origin = true;
         }
+    }
+    /* A peer that starts, resumes or rejoins meanwhile would begin a wait of its own. */
+    proceed->is_origin = proceed->is_origin && waiver_node(node) != 0;
+    if (proceed->is_origin) {
+        peers_tell(node, WAIT_LOG, waiver_node(node));
     }
 }
 
@@ -94,24 +131,22 @@ void proceed_tick(struct node *node, uint64_t now_ns)
         return;
     }
     proceed->look_at_ns = now_ns + STATUS_PERIOD_MS * UINT64_C(1000000);
-    const uint32_t awaited =
-        short_log_awaited(node) != 0 ? short_log_awaited(node) : resume_awaited(node);
+    promote_tick(node, now_ns);
+    const uint32_t awaited = log_waits_show(node, now_ns);
+    log_command_take(node, awaited, now_ns);
     const uint32_t deciding = deciding_find(node, now_ns);
-    metric_set(&node->metrics, METRIC_AWAITED_NODE, awaited);
     metric_set(&node->metrics, METRIC_DECIDING_NODE, deciding);
-    const enum wait_kind kind = awaited != 0                   ? WAIT_LOG
-                                : deciding == 0                ? WAIT_NONE
+    const bool is_blocked = metric_get(&node->metrics, METRIC_AWAITED_NODE) != 0;
+    const enum wait_kind kind = is_blocked || deciding == 0    ? WAIT_NONE
                                 : diverge_status(node).is_tied ? WAIT_TIE
                                                                : WAIT_SNAPSHOT;
     if (proceed->wanted == kind) {
-        waits_end(node, kind, deciding);
+        agreement_wait_end(node, kind, deciding);
     }
-    resumed_tell(node);
-    const uint32_t absent = awaited != 0 ? awaited : deciding;
-    const bool is_wanted = absent != 0 && proceed_request_take(datadir_fd(node->dir), absent);
+    const bool is_wanted =
+        kind != WAIT_NONE && proceed_request_take(datadir_fd(node->dir), deciding);
     proceed->wanted = is_wanted ? kind : WAIT_NONE;
-    for (uint32_t i = 0; is_wanted && i < node->peers_count; i++) {
-        peer_item(node, node->peers[i].id,
-                  &(struct link_item){.kind = LINK_PROCEED, .ticket = kind});
+    if (is_wanted) {
+        peers_tell(node, kind, deciding);
     }
 }

@@ -5,6 +5,7 @@
 #include "node/datadir/datadir.h"
 
 #include "base/check.h"
+#include "node/datadir/change_marker.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/note.h"
 
@@ -26,7 +27,6 @@ static const struct note_kind note_log_index = {
     .name = "log-index", .magic = "paylLOGI", .version = 1};
 static const struct note_kind note_offered = {.name = "offered", .magic = "paylOFFR", .version = 1};
 static const struct note_kind note_log_cut = {.name = "log-cut", .magic = "paylLCUT", .version = 1};
-static const struct note_kind note_change = {.name = "change", .magic = "paylCHNG", .version = 1};
 
 enum { NEEDS_STATE_BYTES = 8 + 8 + 8 + DIGEST_BYTES };
 
@@ -475,17 +475,6 @@ struct consensus_end datadir_log_cut_peek(const char *path)
     return end;
 }
 
-enum status datadir_change_write(struct datadir *dir, const struct consensus_end *at)
-{
-    return end_write(dir, &note_change, at);
-}
-
-enum status datadir_change_read(const struct datadir *dir, struct consensus_end *at)
-{
-    const enum status status = end_read(dir->fd, &note_change, at);
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
-}
-
 enum status datadir_offered_write(struct datadir *dir, const struct consensus_end *end)
 {
     return end_write(dir, &note_offered, end);
@@ -577,7 +566,7 @@ enum status datadir_new_life(struct datadir *dir, uint64_t ledger_index)
     status = status == STATUS_OK ? datadir_copy_index_write(dir, ledger_index) : status;
     status = status == STATUS_OK ? note_remove(dir->fd, &note_log_index) : status;
     status = status == STATUS_OK ? note_remove(dir->fd, &note_log_cut) : status;
-    status = status == STATUS_OK ? note_remove(dir->fd, &note_change) : status;
+    status = status == STATUS_OK ? change_marker_remove(dir->fd) : status;
     status = status == STATUS_OK ? identity_write(dir->fd, &identity) : status;
     return status == STATUS_OK ? datadir_doubt_remove(dir) : status;
 }

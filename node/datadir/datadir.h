@@ -7,7 +7,7 @@
  *     copy-index    raft index at which the ledger was last copied from a peer
  *     log-index     raft index that the log must reach, said by a ledger that was given up
  *     log-cut       the furthest end of the log that a leader had cut off
- *     change        the newest membership change that the log began to store
+ *     change        the newest change of the voters that the log began to store (change_marker.h)
  *     damaged       there between a crash over the ledger's file and the next start
  *     doubt         there until a node whose disk forgot has begun a new life, or resumed
  *     agreed        positions that a quorum has confirmed (agreed_marker.h)
@@ -179,10 +179,6 @@ enum status MUST_CHECK datadir_log_cut_write(struct datadir *dir, const struct c
 enum status MUST_CHECK datadir_log_cut_read(const struct datadir *dir, struct consensus_end *end);
 /* The same for a directory that need not be open. {0} if the marker file cannot be read. */
 struct consensus_end datadir_log_cut_peek(const char *path);
-
-/* The newest membership change that the log began to store. Without one, *at is unchanged. */
-enum status MUST_CHECK datadir_change_write(struct datadir *dir, const struct consensus_end *at);
-enum status MUST_CHECK datadir_change_read(const struct datadir *dir, struct consensus_end *at);
 
 /* The mark DATADIR_DAMAGED: is it there; its raft index, 0 where it says none; durably gone
  * afterwards. */

@@ -31,7 +31,7 @@ bool datadir_doubts_log_only(const struct datadir *dir)
     const bool is_log_only = note_read(datadir_fd(dir), &note_doubt, &payload) == STATUS_OK &&
                              payload.size == 1 && payload.data[0] == VOTE_IS_INTACT;
     buffer_deinit(&payload);
-    return is_log_only && datadir_place(dir) != IDENTITY_COPIED;
+    return is_log_only;
 }
 
 enum status datadir_doubt_remove(struct datadir *dir)

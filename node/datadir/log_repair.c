@@ -35,7 +35,7 @@ struct survey {
     bool is_torn;          /* the log's tail may be lost */
     bool fails;
     bool is_repaired;
-    uint64_t abandon_term;
+    struct log_remains remains;
     bool loads;
     /* The segment that is being read. */
     bool is_open;
@@ -361,11 +361,12 @@ static bool abandon_survey(struct survey *survey)
     const uint64_t term = log_owner_term(survey->dir_fd);
     const bool has_members = snapshot_meta_read(survey->dir_fd, MEMBERS_FILE, "", &survey->members);
     const bool can_begin_anew = position->index > list->snapshot.index
-                                    ? position->term != 0 && has_members
-                                : list->snapshot.index != 0 ? list->count > 0
-                                                            : has_members;
-    const bool is_possible = can_begin_anew || intact_suffices(survey, intact_count(survey));
-    survey->abandon_term = is_possible && term >= position->term ? term : 0;
+                                    ? position->term != 0
+                                    : list->snapshot.index == 0 || list->count > 0;
+    const bool keeps = intact_suffices(survey, intact_count(survey));
+    const bool needs_members = position->index > list->snapshot.index || list->snapshot.index == 0;
+    survey->remains.term = (keeps || can_begin_anew) && term >= position->term ? term : 0;
+    survey->remains.lacks_members = !keeps && needs_members && !has_members;
     return true;
 }
 
@@ -432,11 +433,25 @@ bool log_snapshot_rewrite(const char *raft_path, const struct position *position
     return survey_run(raft_path, &(struct survey){.position = position}, snapshot_rewrite);
 }
 
-uint64_t log_abandon_term(const char *raft_path, const struct position *position, bool loads)
+struct log_remains log_abandon_look(const char *raft_path, const struct position *position,
+                                    bool loads)
 {
     struct survey survey = {.position = position, .loads = loads};
     (void)survey_run(raft_path, &survey, abandon_survey);
-    return survey.abandon_term;
+    return survey.remains;
+}
+
+bool log_members_store(const char *raft_path, struct text members)
+{
+    const int fd = open(raft_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool done =
+        fd >= 0 && segment_store(fd, MEMBERS_FILE, (const uint8_t *)members.data, members.size);
+    return fd >= 0 && close(fd) == 0 && done;
+}
+
+bool log_is_marked_torn(int dir_fd)
+{
+    return faccessat(dir_fd, "raft/" SEGMENT_TORN_MARKER, F_OK, 0) == 0 || errno != ENOENT;
 }
 
 bool log_mark_torn(const char *raft_path)

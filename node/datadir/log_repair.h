@@ -19,11 +19,21 @@ bool log_repair(const char *raft_path, const struct position *position, bool is_
  */
 bool log_snapshot_rewrite(const char *raft_path, const struct position *position);
 
-/* The stored term if log_abandon would leave a usable log, or else 0. */
-uint64_t log_abandon_term(const char *raft_path, const struct position *position, bool loads);
+struct log_remains {
+    uint64_t term;      /* the stored one if log_abandon would leave a usable log, or else 0 */
+    bool lacks_members; /* log_members_store must come first */
+};
+
+struct log_remains log_abandon_look(const char *raft_path, const struct position *position,
+                                    bool loads);
+
+/* Writes a peer's copy of the file `members`. False with errno. */
+bool log_members_store(const char *raft_path, struct text members);
 
 /* Creates SEGMENT_TORN_MARKER durably. False with errno. */
 bool log_mark_torn(const char *raft_path);
+/* dir_fd is the data directory. True also if that cannot be found out. */
+bool log_is_marked_torn(int dir_fd);
 
 /*
  * Cuts a log that is marked as torn at its first damage, and renames the segments from there on to

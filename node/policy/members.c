@@ -71,6 +71,19 @@ static bool is_spared(const struct consensus_members *members, const struct memb
     return others > 0 && near >= others / 2 + 1;
 }
 
+/* A sole voter that is to go could hand over to nobody. */
+static bool has_staying_voter(const struct consensus_members *members,
+                              const struct members_view *view)
+{
+    bool found = false;
+    for (uint32_t i = 0; i < members->count; i++) {
+        const struct members_node *node = node_of(view, members->list[i].raft_id);
+        found =
+            found || (members->list[i].role == MEMBER_VOTER && (node == NULL || !node->unwanted));
+    }
+    return found;
+}
+
 /*
  * Ids that their nodes have left behind, and nodes that somebody wants to be gone. A node's last id
  * stays until the next one is a member: else nobody would know that it belongs here.
@@ -90,7 +103,7 @@ static struct members_step step_remove(const struct consensus_members *members,
                           node->raft_id != member->raft_id && node->alone &&
                           members_lives(members, node->id) > 1;
         if ((member->role != MEMBER_VOTER && (left || node->unwanted)) ||
-            (member->role == MEMBER_VOTER && node->unwanted &&
+            (member->role == MEMBER_VOTER && node->unwanted && has_staying_voter(members, view) &&
              is_spared(members, view, member->raft_id))) {
             return (struct members_step){true, MEMBER_REMOVE, member->raft_id};
         }
@@ -161,4 +174,46 @@ struct members_step members_next(const struct consensus_members *members,
         step = step_add(members, view);
     }
     return step.is_due ? step : step_vote(members, view);
+}
+
+static bool is_voter(const struct consensus_voters *voters, uint32_t number)
+{
+    bool found = false;
+    for (uint32_t i = 0; i < voters->count; i++) {
+        found = found || consensus_number(voters->raft_ids[i]) == number;
+    }
+    return found;
+}
+
+/* An old incarnation never votes again, so every old quorum overlaps every new one. */
+struct members_forced members_force(const struct consensus_voters *voters,
+                                    const struct members_view *view)
+{
+    struct members_forced forced = {.voters = *voters};
+    uint32_t up = 0;
+    uint32_t gained = 0;
+    uint32_t replaced = 0;
+    for (uint32_t i = 0; i < voters->count; i++) {
+        const struct members_node *node = node_of(view, voters->raft_ids[i]);
+        if (node != NULL && node->reachable && node->raft_id == voters->raft_ids[i]) {
+            up++;
+        } else if (node != NULL && (node->reachable ? node->stands_aside : node->can_rejoin)) {
+            forced.voters.raft_ids[i] = node->raft_id;
+            replaced = node->reachable ? node->id : replaced;
+            forced.awaits_rejoin = forced.awaits_rejoin || !node->reachable;
+            gained++;
+        } else {
+            forced.absent = consensus_number(voters->raft_ids[i]);
+        }
+    }
+    for (uint32_t i = 0; i < view->nodes_count && forced.voters.count % 2 == 0; i++) {
+        const struct members_node *node = &view->nodes[i];
+        if (node->reachable && node->stands_aside && !is_voter(voters, node->id)) {
+            forced.voters.raft_ids[forced.voters.count++] = node->raft_id;
+            gained++;
+        }
+    }
+    const bool helps = up <= voters->count / 2 && up + gained > forced.voters.count / 2;
+    forced.absent = !helps ? 0 : forced.absent != 0 ? forced.absent : replaced;
+    return forced;
 }

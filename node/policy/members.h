@@ -19,6 +19,9 @@ struct members_node {
     bool alone;    /* for MEMBERS_SILENT_MS no other life of it was heard */
     bool wanted;   /* somebody has just said: cluster.add */
     bool unwanted; /* ... cluster.remove */
+    /* For members_force. */
+    bool stands_aside; /* by its own log it has no vote */
+    bool can_rejoin;   /* it is quarantined, and waits to become another incarnation */
 };
 
 struct members_view {
@@ -39,5 +42,18 @@ uint32_t members_lives(const struct consensus_members *members, uint32_t number)
 
 struct members_step members_next(const struct consensus_members *members,
                                  const struct members_view *view);
+
+struct members_forced {
+    struct consensus_voters voters;
+    uint32_t absent;    /* an absent voter, or else a replaced one; 0: no change gives a quorum */
+    bool awaits_rejoin; /* `voters` still has an incarnation that is about to end */
+};
+
+/*
+ * The change that gives the running nodes a quorum which they lack: new incarnations take the votes
+ * of their old ones, and an even number of voters gains one.
+ */
+struct members_forced members_force(const struct consensus_voters *voters,
+                                    const struct members_view *view);
 
 #endif

@@ -174,8 +174,7 @@ static int64_t runs_twice(const struct seen *seen, const struct cluster_node *no
 
 static int64_t vote_withheld(const struct seen *seen, const struct cluster_node *node, char *text)
 {
-    (void)seen;
-    return problems_vote_wait(node, text) ? 1 : 0;
+    return problems_vote_wait(seen->status, node, text) ? 1 : 0;
 }
 
 static int64_t no_agreement(const struct seen *seen, const struct cluster_node *node, char *text)

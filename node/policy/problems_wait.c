@@ -1,6 +1,8 @@
 /* Describes a wait for an absent node: which node it is, and the command that ends the wait. */
 #include "node/policy/problems.h"
 
+#include "node/policy/problems_summary.h"
+
 #include <stdio.h>
 
 static uint32_t gauge_of(const struct cluster_node *node, enum metric metric)
@@ -8,15 +10,62 @@ static uint32_t gauge_of(const struct cluster_node *node, enum metric metric)
     return node->reachable && node->counters_count > metric ? (uint32_t)node->counters[metric] : 0;
 }
 
-bool problems_vote_wait(const struct cluster_node *node, char text[PROBLEM_TEXT_BYTES])
+static uint32_t awaited_by(const struct cluster_node *node)
 {
-    const uint32_t absent = gauge_of(node, METRIC_AWAITED_NODE);
+    const uint32_t awaited = gauge_of(node, METRIC_AWAITED_NODE);
+    return awaited != 0 ? awaited : gauge_of(node, METRIC_UNHEARD_NODE);
+}
+
+static int copy_wait_write(const struct cluster_node *node, char text[PROBLEM_TEXT_BYTES])
+{
+    const uint32_t copied = gauge_of(node, METRIC_COPIED_NODE);
+    const uint32_t absent = awaited_by(node);
+    if (absent == 0) {
+        return snprintf(text, PROBLEM_TEXT_BYTES,
+                        "node %u waits for node %u, whose data directory is a copy: stop node %u "
+                        "and run `payledgerd moved`",
+                        node->id, copied, copied);
+    }
+    if (absent == copied) {
+        return snprintf(text, PROBLEM_TEXT_BYTES,
+                        "node %u waits for node %u, a copy: stop it and run `payledgerd moved`, or "
+                        "run `payledgerd proceed --without %u` on node %u and risk losing payments",
+                        node->id, copied, copied, node->id);
+    }
+    return snprintf(
+        text, PROBLEM_TEXT_BYTES,
+        "node %u waits for node %u: start it, run `payledgerd moved` on node %u, or run "
+        "`payledgerd proceed --without %u` on node %u and risk losing payments",
+        node->id, absent, copied, absent, node->id);
+}
+
+bool problems_vote_wait(const struct cluster_status *status, const struct cluster_node *node,
+                        char text[PROBLEM_TEXT_BYTES])
+{
+    if (gauge_of(node, METRIC_COPIED_NODE) != 0) {
+        return copy_wait_write(node, text) > 0;
+    }
+    const uint32_t absent = awaited_by(node);
     char remedy[sizeof("run `payledgerd proceed --without 4294967295`")] = "delete raft/torn-tail";
     if (absent == 0) {
         return false;
     }
     if (node->counters_count > METRIC_DECIDING_NODE) { /* release 0.3.0 lacks the command */
         (void)snprintf(remedy, sizeof(remedy), "run `payledgerd proceed --without %u`", absent);
+    }
+    const struct cluster_node *awaited = problems_node(status, absent);
+    if (awaited != NULL && awaited->reachable && !awaited->votes) {
+        return snprintf(text, PROBLEM_TEXT_BYTES,
+                        "node %u needs the vote of node %u's old disk: bring that disk back, or %s "
+                        "on node %u and risk losing the last payments",
+                        node->id, absent, remedy, node->id) > 0;
+    }
+    if (awaited != NULL && awaited->reachable) {
+        return snprintf(
+                   text, PROBLEM_TEXT_BYTES,
+                   "node %u waits for the log of node %u: check that node's connections, or %s "
+                   "on node %u and risk losing the last payments",
+                   node->id, absent, remedy, node->id) > 0;
     }
     return snprintf(text, PROBLEM_TEXT_BYTES,
                     "node %u must wait until node %u returns: start node %u, or %s on node %u and "
@@ -40,12 +89,19 @@ bool problems_agreement_wait(const struct cluster_node *node, char text[PROBLEM_
                     node->id) > 0;
 }
 
+/* If too few nodes are up, no command helps, and the summary keeps saying so. */
+static bool vote_wait_blocks(const struct cluster_status *status, const struct cluster_node *node)
+{
+    return gauge_of(node, METRIC_AWAITED_NODE) != 0 || gauge_of(node, METRIC_COPIED_NODE) != 0 ||
+           status->up > status->members / 2;
+}
+
 void problems_wait_show(struct cluster_status *status)
 {
     for (uint32_t i = 0; i < status->nodes_count && !status->payments_accepted; i++) {
         const struct cluster_node *node = &status->nodes[i];
         char text[PROBLEM_TEXT_BYTES];
-        if (problems_vote_wait(node, text) ||
+        if ((vote_wait_blocks(status, node) && problems_vote_wait(status, node, text)) ||
             (gauge_of(node, METRIC_DECIDING_NODE) != 0 && problems_agreement_wait(node, text))) {
             (void)snprintf(status->summary, sizeof(status->summary), "Payments have stopped. N%s.",
                            text + 1);

@@ -19,7 +19,7 @@ static uint32_t others_needed(const struct log_reports *reports, uint32_t others
 {
     const uint32_t quorum = reports->voters / 2 + 1;
     const uint32_t needed = reports->voters - quorum + (MUTANT("quorum-is-enough") ? 0 : 1);
-    return needed < others && !reports->lacks_change ? needed : others;
+    return needed < others && !reports->needs_all ? needed : others;
 }
 
 /*
@@ -40,37 +40,59 @@ static uint32_t reports_within(const struct log_reports *reports, struct consens
     return count;
 }
 
+/* A voter that cannot lead still votes, but only for a log that reaches its own. */
+static bool is_up(const struct log_report *report, struct consensus_end longest)
+{
+    return report->end.term != 0 && report->is_reachable &&
+           (!report->is_cut_off ||
+            (!consensus_end_before(&longest, &report->end) && !MUTANT("cut-off-never-votes")));
+}
+
+/* Fills in longest_up, has_quorum, absent and slowest. */
+static void presence_find(const struct log_reports *reports, struct safe_end *safe)
+{
+    static const struct consensus_end UNKNOWN = {.term = UINT64_MAX};
+    for (uint32_t i = 0; i < reports->others_count; i++) {
+        const struct log_report *report = &reports->others[i];
+        if (!report->is_replaced && is_up(report, (struct consensus_end){0})) {
+            safe->longest_up = later(safe->longest_up, report->end);
+        }
+    }
+    struct consensus_end absent_end = {0};
+    struct consensus_end slowest_end = {0};
+    uint32_t up = reports->votes;
+    for (uint32_t i = 0; i < reports->others_count; i++) {
+        const struct log_report *report = &reports->others[i];
+        if (report->is_replaced) {
+            continue;
+        }
+        const bool counts = is_up(report, later(safe->longest_up, reports->own));
+        const bool is_known = counts ? report->term > reports->term : report->end.term != 0;
+        const struct consensus_end most = is_known ? report->end : UNKNOWN;
+        struct consensus_end *worst = counts ? &slowest_end : &absent_end;
+        up += counts;
+        if (consensus_end_before(worst, &most)) {
+            *worst = most;
+            *(counts ? &safe->slowest : &safe->absent) = report->id;
+        }
+    }
+    safe->has_quorum = up > reports->voters / 2;
+}
+
 struct safe_end safe_end_find(const struct log_reports *reports)
 {
-    assert(reports->lacks_change || reports->others_count + reports->votes <= reports->voters);
+    assert(reports->others_count + reports->votes <= reports->voters);
     struct safe_end safe = {.end = {.term = reports->term + 1}, .longest_up = {.term = 1}};
-    struct consensus_end absent_end = {0};
+    presence_find(reports, &safe);
     uint32_t others = 0;
     uint32_t reported = 0;
-    uint32_t up = reports->votes;
     for (uint32_t i = 0; i < reports->others_count; i++) {
         const struct log_report *report = &reports->others[i];
         if (report->led.term != 0 && report->led.term >= reports->term) {
             safe.end = earlier(safe.end, later(report->led, report->end));
         }
-        if (report->is_replaced) {
-            continue;
-        }
-        const bool has_reported = report->end.term != 0;
-        const struct consensus_end most =
-            has_reported ? report->end : (struct consensus_end){.term = UINT64_MAX};
-        others++;
-        reported += has_reported;
-        if (has_reported && report->is_reachable) {
-            up++;
-            safe.longest_up = later(safe.longest_up, report->end);
-        } else if (consensus_end_before(&absent_end, &most)) {
-            absent_end = most;
-            safe.absent = report->id;
-        }
-    }
-    if (reports->voters == 0) {
-        return safe; /* a joining node knows no members before it hears a leader */
+        others += !report->is_replaced;
+        reported += !report->is_replaced && report->end.term != 0;
     }
     const uint32_t needed = others_needed(reports, others);
     for (uint32_t i = 0; i <= reports->others_count; i++) {
@@ -80,7 +102,18 @@ struct safe_end safe_end_find(const struct log_reports *reports)
             safe.end = earlier(safe.end, end);
         }
     }
-    safe.has_quorum = up > reports->voters / 2;
     safe.needs_term = reported >= needed && consensus_end_before(&safe.longest_up, &safe.end);
     return safe;
+}
+
+struct safe_end safe_end_of_both(const struct safe_end *a, const struct safe_end *b)
+{
+    const bool b_binds = consensus_end_before(&a->end, &b->end);
+    const struct safe_end *other = b_binds ? a : b;
+    struct safe_end both = b_binds ? *b : *a;
+    both.longest_up = later(a->longest_up, b->longest_up);
+    both.absent = both.absent != 0 ? both.absent : other->absent;
+    both.has_quorum = a->has_quorum && b->has_quorum;
+    both.needs_term = a->needs_term || b->needs_term;
+    return both;
 }

@@ -14,15 +14,17 @@ struct log_report {
     struct consensus_end led; /* the last term that its process led, and its last index in it */
     uint64_t term;            /* stored when it reported */
     bool is_reachable;
+    bool is_cut_off;  /* it hears no quorum of the voters that it knows, so it cannot lead */
     bool is_replaced; /* its disk is lost or faulty, so it is not awaited and does not count */
     bool is_earlier;  /* its release does not raise its term on request */
 };
 
 struct log_reports {
     uint64_t term; /* this node's when it started; no lost entry has a later one */
+    struct consensus_end own;
     uint32_t voters;
-    bool votes;        /* this node is one of them */
-    bool lacks_change; /* the log lacks a membership change, so `others` has every peer */
+    bool votes;     /* this node is one of them */
+    bool needs_all; /* the voters are not known, so `others` has every peer */
     struct log_report others[MEMBERS_MAX];
     uint32_t others_count;
 };
@@ -31,10 +33,14 @@ struct safe_end {
     struct consensus_end end;        /* the earliest that the reports prove; never {0} */
     struct consensus_end longest_up; /* among the reachable voters; never {0} */
     uint32_t absent;                 /* the unreachable voter that matters most, or 0 */
+    uint32_t slowest;                /* the reachable one that matters most, or 0 */
     bool has_quorum;                 /* enough voters are reachable to elect a leader */
     bool needs_term; /* the reports would be enough if their senders had a later term */
 };
 
 struct safe_end safe_end_find(const struct log_reports *reports);
+
+/* What holds if either of two sets of voters may have committed the lost entries. */
+struct safe_end safe_end_of_both(const struct safe_end *a, const struct safe_end *b);
 
 #endif

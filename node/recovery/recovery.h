@@ -2,6 +2,7 @@
 #ifndef NODE_RECOVERY_H
 #define NODE_RECOVERY_H
 
+#include "node/policy/log_verdict.h"
 #include "node/state/internal.h"
 
 /* ---- told.c */
@@ -17,6 +18,8 @@ void told_send(struct node *node, const struct peer_state *peer);
 void told_on_log(struct node *node, uint32_t peer, const struct link_log *told);
 /* may_hear of consensus; its data is the node. */
 bool told_may_hear(void *data, uint32_t peer);
+/* may_stand of consensus; its data is the node. */
+bool told_may_stand(void *data);
 /* on_cut of consensus; its data is the node. */
 void told_on_cut(void *data, const struct consensus_end *end);
 /* Raft's streams are read unless one of the reasons against it holds. */
@@ -28,21 +31,22 @@ void short_log_open(struct node *node);
 void short_log_begin(struct node *node);
 void short_log_tick(struct node *node);
 /* on_change of consensus; its data is the node. */
-void short_log_on_change(void *data, const struct consensus_end *at);
-/* Do the marker files show an unclean stop, or a torn log? */
-bool short_log_is_expected(const struct node *node);
+void short_log_on_change(void *data, const struct voters_change *change);
 /* Fills in the fields that the peers' restrictions need. */
 void short_log_report(const struct node *node, struct link_log *log);
 /* The last term that this process led, or 0. */
 uint64_t short_log_led_term(const struct node *node);
-/* A peer remembers a longer log, which ended in this term. True if an unclean stop explains that.
- * The log then counts as torn. */
-bool short_log_explains(struct node *node, uint64_t term);
-/* The absent voter that this node waits for, or 0. */
-uint32_t short_log_awaited(const struct node *node);
-/* Ends that wait, if there is one. */
-void short_log_proceed(struct node *node);
-/* Whether the operator has ended it, and the voter is still absent. */
+bool short_log_is_restricted(const struct node *node);
+/* A peer remembers a longer log. While the vote is restricted, the log then counts as torn. */
+void short_log_tear(struct node *node);
+
+struct short_log_wait {
+    uint32_t awaited; /* the node whose log this one waits for, or 0 */
+    bool blocks;      /* a quorum is reachable, and has no leader only because of this wait */
+};
+
+struct short_log_wait short_log_wait(const struct node *node);
+/* Whether the operator has ended that wait. */
 bool short_log_proceeds(const struct node *node);
 /* Whether this node or a reachable voter has every committed entry that the log may have lost. */
 bool short_log_is_covered(const struct node *node);
@@ -51,24 +55,57 @@ void short_log_close(struct node *node);
 
 /* ---- resume.c */
 struct resume_need {
-    bool is_needed;   /* the other voters are a quorum only with the faulty node */
-    uint32_t absent;  /* a voter that may have had the only other copy of an entry, or 0 */
-    bool is_replaced; /* that voter's disk is replaced or suspect */
+    struct resume_facts facts; /* without can_refill and leader_runs */
+    uint32_t absent;           /* the voter of has_absent */
 };
 
 struct resume_need resume_need(const struct node *node, uint32_t faulty);
-/* The stored term if resume_run would leave a usable log, or else 0. */
-uint64_t resume_term(struct node *node, bool loads);
-/* May a peer with an unusable log and this stored term keep its vote? Term 0: it cannot. */
-bool resume_is_allowed(struct node *node, struct peer_state *asker, uint64_t term);
+/* May this quarantined peer keep its vote, if it has asked for that? */
+bool resume_is_allowed(const struct node *node, const struct peer_state *asker);
 /* The absent voter for whose sake a peer is not allowed to, or 0. */
 uint32_t resume_awaited(const struct node *node);
-void resume_proceed(struct node *node);
+/* The stored term if resume_run would leave a usable log, or else 0. */
+uint64_t resume_term(struct node *node, bool *lacks_members);
 /*
  * Once a peer has allowed it, with the ledger open and Raft not. `peer_term` is that of the peer's
- * entry at the ledger's index, or 0. `loads`: libraft can load the log.
+ * entry at the ledger's index, or 0. `members` is its file of that name, or empty. Returns only if
+ * the node needs the members and has not got them.
  */
-void resume_run(struct node *node, uint64_t peer_term, bool loads) __attribute__((noreturn));
+void resume_run(struct node *node, uint64_t peer_term, struct text members);
+
+/* ---- rejoin.c */
+struct rejoin_answer {
+    enum copy_verdict verdict;
+    uint64_t term; /* these two are for resume_run */
+    struct text members;
+};
+
+/* For a quarantined node, with the ledger open and Raft not. It sends the term only once it has
+ * waited RESUME_AFTER_MS for a quorum without it. */
+struct rejoin_ask rejoin_ask_make(struct node *node);
+/* Does not return if the answer lets the node rejoin or resume. */
+void rejoin_heed(struct node *node, uint32_t peer, const struct rejoin_ask *ask,
+                 const struct rejoin_answer *answer);
+struct rejoin_answer rejoin_answer(struct node *node, uint32_t id, const struct rejoin_ask *ask);
+/* The request of a peer that is asking now, or NULL. */
+const struct rejoin_ask *rejoin_ask_of(const struct node *node, const struct peer_state *peer);
+/* A peer that has asked with a copied data directory, and has not taken part since; or 0. */
+uint32_t rejoin_copy(const struct node *node);
+
+/* ---- promote.c */
+void promote_open(struct node *node);
+void promote_tick(struct node *node, uint64_t now_ns);
+/* The absent voter without which this node could give the running nodes a quorum, or 0. */
+uint32_t promote_awaited(const struct node *node);
+/* May this quarantined peer rejoin for that, without a leader? */
+bool promote_admits(struct node *node, const struct peer_state *asker);
+
+/* ---- waiver.c */
+void waiver_open(struct node *node);
+void waiver_grant(struct node *node, uint32_t id);
+void waiver_tick(struct node *node, uint64_t now_ns);
+/* The node that the operator has said to go on without, or 0. */
+uint32_t waiver_node(const struct node *node);
 
 /* ---- discarded.c */
 /* on_discard of consensus; its data is the node. */
@@ -170,26 +207,28 @@ void contradiction_on_ask(struct node *node, uint32_t peer, const struct link_it
 void contradiction_on_tell(struct node *node, uint32_t peer, const struct link_item *item);
 
 /* ---- doubt.c */
-/* At a start: is the directory a copy, or did an earlier process find that its disk forgot? */
-bool doubt_look(struct node *node);
+void doubt_open(struct node *node);
 /*
- * At a start, with the ledger open and raft not: repairs or judges the log's files. STATUS_CORRUPT:
- * the node must not vote with them; STATUS_NOT_FOUND: only a segment is missing; STATUS_IO,
- * STATUS_NO_MEMORY; each with a sentence. Where the ledger is suspect too, it does not return: the
- * node fetches the state and then rejoins.
+ * At a start, with the ledger open and Raft not: repairs and audits the log's files, and reads the
+ * markers. Does not return with VERDICT_FETCH. STATUS_IO and STATUS_NO_MEMORY are logged.
  */
-enum status MUST_CHECK doubt_audit(struct node *node, char *error, size_t error_size);
-/* on_conflict of consensus; its data is the node. */
-void doubt_on_conflict(void *data);
-/* Peers say that its disk forgot: notes that, and restarts. With `is_log_only` it may resume. */
-void doubt_raise(struct node *node, bool is_log_only) __attribute__((noreturn));
-/* For a node in doubt whose ledger is at this raft index. COPY_LEADS: it may begin a new life. */
-enum copy_verdict doubt_answer(struct node *node, uint32_t peer, uint64_t index);
-/* Once a leader said so, with the ledger open and raft not: restarts as another member. */
-void doubt_new_life(struct node *node, uint32_t leader) __attribute__((noreturn));
-/* After raft has loaded its log: may this node vote? */
-bool node_log_is_whole(struct node *node);
+enum status MUST_CHECK doubt_audit(struct node *node);
+/* Then one of these two, unless the verdict already keeps the node from loading its log. */
+void doubt_log_refused(struct node *node);
+void doubt_log_loaded(struct node *node);
+/* The log or a marker has named peers, and cluster.conf none. */
+void doubt_peers_met(struct node *node);
+/* The verdict on the facts so far. */
+enum log_verdict doubt_verdict(const struct node *node);
+/* The verdict if a peer is right that this node's log was longer, and ended in that term. */
+enum log_verdict doubt_verdict_if(const struct node *node, uint64_t remembered_term);
+/* False if libraft or the audit has found a segment corrupt or missing. */
+bool doubt_log_loads(const struct node *node);
 /* Up to this raft index the log had what was applied: raft may never cut it there. */
 uint64_t doubt_applied_index(struct node *node);
+/* Records a verdict that was reached at run time, and restarts into quarantine. */
+void doubt_raise(struct node *node, enum log_verdict verdict) __attribute__((noreturn));
+/* on_conflict of consensus; its data is the node. */
+void doubt_on_conflict(void *data);
 
 #endif

@@ -8,6 +8,7 @@
 #include "base/mutant.h"
 #include "base/system/log.h"
 #include "consensus/log/segment.h"
+#include "node/datadir/change_marker.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/log_repair.h"
 #include "node/datadir/run_marker.h"
@@ -24,17 +25,18 @@ static const char *const TORN_MARKER = "raft/" SEGMENT_TORN_MARKER;
 struct short_log {
     struct consensus_end led;  /* the last term that this process led, and its last index in it */
     struct consensus_end safe; /* the earliest safe end so far; {0}: the vote is not restricted */
-    uint64_t term;             /* no lost entry has a later one; 0 after a clean stop */
+    uint64_t term;             /* no lost entry has a later one */
     enum last_stop stop;
     bool is_torn;
-    struct consensus_end change; /* a log that ends before it may not know the voters */
+    struct voters_change change; /* a log that ends before it does not know the voters */
     uint32_t cut_off_ms;         /* for which this node has heard no quorum, up to PEER_SILENT_MS */
-    uint32_t awaited;
-    bool is_covered;    /* a reachable voter's log reaches `safe` */
-    bool needs_term;    /* the peers are asked to enter a term above `term` */
-    bool may_proceed;   /* the operator has ended the wait */
-    bool proceeds;      /* the node goes by the reachable voters, and has logged that */
-    uint64_t waited_ms; /* with a reachable quorum and no leader */
+    struct short_log_wait wait;
+    bool is_covered;        /* a reachable voter's log reaches `safe` */
+    bool needs_term;        /* the peers are asked to enter a term above `term` */
+    bool is_commanded;      /* the operator has ended the wait */
+    bool proceeds;          /* the node goes by the reachable voters, and has logged that */
+    uint64_t waited_ms;     /* with a reachable quorum and no leader */
+    uint64_t leaderless_ms; /* with or without one */
     uint64_t ticked_ms;
 };
 
@@ -51,45 +53,52 @@ void short_log_report(const struct node *node, struct link_log *log)
     log->is_cut_off = node->short_log->cut_off_ms >= PEER_SILENT_MS;
 }
 
-void short_log_on_change(void *data, const struct consensus_end *at)
+void short_log_on_change(void *data, const struct voters_change *change)
 {
-    struct node *node = data;
-    struct consensus_end stored = {0};
-    if ((datadir_change_read(node->dir, &stored) != STATUS_OK ||
-         consensus_end_before(&stored, at)) &&
-        datadir_change_write(node->dir, at) != STATUS_OK) {
+    const struct node *node = data;
+    if (change_marker_advance(datadir_fd(node->dir), change) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "cannot write the marker file `change`: check the disk");
     }
 }
 
-static bool is_marked_torn(const struct node *node)
+static bool lacks_change(const struct node *node)
 {
-    return faccessat(datadir_fd(node->dir), TORN_MARKER, F_OK, 0) == 0 || errno != ENOENT;
+    const struct consensus_end stored = consensus_stored_end(node->consensus);
+    return consensus_end_before(&stored, &node->short_log->change.at) &&
+           !MUTANT("lost-change-ignored");
 }
 
-bool short_log_is_expected(const struct node *node)
+/* Neither the log nor cluster.conf need name these voters. */
+static void voters_meet(struct node *node, const struct consensus_voters *voters)
 {
-    return run_marker_read(datadir_fd(node->dir)) != LAST_STOP_CLEAN || is_marked_torn(node);
+    for (uint32_t i = 0; i < voters->count; i++) {
+        if (consensus_number(voters->raft_ids[i]) != node->id) {
+            (void)node_meet(node, consensus_number(voters->raft_ids[i]));
+        }
+    }
 }
 
 void short_log_begin(struct node *node)
 {
     struct short_log *state = node->short_log;
     state->stop = run_marker_read(datadir_fd(node->dir));
-    state->is_torn = is_marked_torn(node);
+    state->is_torn = log_is_marked_torn(datadir_fd(node->dir));
     /* Any other marker stays, so that a further restart does not shorten the wait. */
     if (state->stop == LAST_STOP_CLEAN &&
         run_marker_write(datadir_fd(node->dir), LAST_STOP_PROCESS) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "cannot write the marker file `run`: %s", strerror(errno));
     }
-    const bool is_unclean = state->stop != LAST_STOP_CLEAN && !MUTANT("unclean-stop-trusted");
-    if ((!is_unclean && !state->is_torn) || MUTANT("torn-votes")) {
+    if (doubt_verdict(node) == VERDICT_VOTE || MUTANT("torn-votes")) {
         return;
     }
     state->term = consensus_term(node->consensus);
     state->safe = (struct consensus_end){.term = state->term + 1};
-    if (datadir_change_read(node->dir, &state->change) != STATUS_OK) {
-        state->change = state->safe;
+    if (change_marker_read(datadir_fd(node->dir), &state->change) != STATUS_OK) {
+        state->change.at = state->safe;
+    }
+    if (lacks_change(node)) {
+        voters_meet(node, &state->change.before);
+        voters_meet(node, &state->change.after);
     }
     consensus_restrict_vote(node->consensus, state->safe);
     log_write(state->is_torn ? LOG_WARN : LOG_INFO, PART,
@@ -113,24 +122,25 @@ uint64_t short_log_led_term(const struct node *node)
     return node->short_log->led.term;
 }
 
-bool short_log_explains(struct node *node, uint64_t term)
+bool short_log_is_restricted(const struct node *node)
+{
+    return node->short_log->safe.term != 0;
+}
+
+void short_log_tear(struct node *node)
 {
     struct short_log *state = node->short_log;
-    if (term > state->term) {
-        return false;
-    }
     if (state->safe.term != 0 && !state->is_torn) {
         if (!log_mark_torn(datadir_raft_path(node->dir))) {
             fail_stop(EXIT_DISK, PART, "cannot write %s: %s", TORN_MARKER, strerror(errno));
         }
         state->is_torn = true;
     }
-    return true;
 }
 
-uint32_t short_log_awaited(const struct node *node)
+struct short_log_wait short_log_wait(const struct node *node)
 {
-    return node->short_log->awaited;
+    return node->short_log->wait;
 }
 
 bool short_log_is_covered(const struct node *node)
@@ -140,15 +150,11 @@ bool short_log_is_covered(const struct node *node)
 
 bool short_log_proceeds(const struct node *node)
 {
-    return node->short_log->proceeds && node->short_log->may_proceed;
+    return node->short_log->proceeds && node->short_log->is_commanded;
 }
 
-void short_log_proceed(struct node *node)
-{
-    node->short_log->may_proceed = node->short_log->may_proceed || node->short_log->awaited != 0;
-}
-
-static struct log_report report_of(const struct peer_state *peer, uint64_t raft_id, uint64_t now_ns)
+static struct log_report report_of(const struct node *node, const struct peer_state *peer,
+                                   uint64_t raft_id, uint64_t now_ns)
 {
     const struct peer_log *log = &peer->log;
     const struct link_status *status = &peer->status;
@@ -156,8 +162,9 @@ static struct log_report report_of(const struct peer_state *peer, uint64_t raft_
                                 .end = log->end,
                                 .led = log->led,
                                 .term = log->term,
-                                .is_reachable = peer_reachable(peer, now_ns) &&
-                                                (!log->is_cut_off || MUTANT("cut-off-awaited")),
+                                .is_reachable =
+                                    peer_reachable(peer, now_ns) && peer->id != waiver_node(node),
+                                .is_cut_off = log->is_cut_off && !MUTANT("cut-off-awaited"),
                                 .is_replaced = log->stands_aside,
                                 .is_earlier = log->run != 0 && log->term == 0};
     if (!report.is_earlier) {
@@ -174,72 +181,86 @@ static struct log_report report_of(const struct peer_state *peer, uint64_t raft_
     return report;
 }
 
-/* A lagging log may list outdated voters. A voter with a newer list reports if it has no quorum. */
-static bool newer_voter_has_quorum(const struct node *node, uint64_t members_index, uint64_t now_ns)
+/*
+ * This log may list outdated voters. A peer whose list may be newer reports if it has no quorum.
+ * A log that lacks the marked change has no newer list, however long it is.
+ */
+static bool newer_voter_has_quorum(const struct node *node, uint64_t now_ns)
 {
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
     const struct consensus_end stored = consensus_stored_end(node->consensus);
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
-        const struct log_report report = report_of(peer, peer->log.raft_id, now_ns);
-        if (report.is_reachable && !report.is_replaced && !report.is_earlier &&
-            consensus_end_before(&stored, &report.end) &&
-            (peer->is_guest || peer->log.members_index > members_index)) {
+        const struct log_report report = report_of(node, peer, peer->log.raft_id, now_ns);
+        const uint64_t index = peer->log.members_index; /* 0: it is not known to be committed */
+        if (report.is_reachable && !report.is_cut_off && !report.is_replaced &&
+            !report.is_earlier && consensus_end_before(&stored, &report.end) &&
+            !consensus_end_before(&report.end, &node->short_log->change.at) &&
+            (peer->is_guest || index == 0 || index > members.index)) {
             return true;
         }
     }
     return false;
 }
 
-static struct safe_end reports_judge(struct node *node, uint64_t now_ns)
+static struct safe_end voters_judge(struct node *node, const struct consensus_voters *voters,
+                                    bool needs_all, uint64_t now_ns)
 {
-    struct consensus_members members;
-    consensus_members(node->consensus, &members);
-    struct log_reports reports = {.term = node->short_log->term};
-    for (uint32_t i = 0; i < members.count; i++) {
-        const uint64_t raft_id = members.list[i].raft_id;
-        const uint32_t id = consensus_number(raft_id);
+    struct log_reports reports = {
+        .term = node->short_log->term,
+        .own = consensus_stored_end(node->consensus),
+        .voters = voters->count,
+        .votes = consensus_voters_have(voters, datadir_identity(node->dir)->raft_id),
+        .needs_all = needs_all};
+    for (uint32_t i = 0; i < voters->count; i++) {
+        const uint32_t id = consensus_number(voters->raft_ids[i]);
         const struct peer_state *peer = node_peer(node, id);
-        if (members.list[i].role != MEMBER_VOTER) {
-            continue;
-        }
-        reports.voters++;
-        reports.votes = reports.votes || raft_id == datadir_identity(node->dir)->raft_id;
         if (id != node->id) {
             reports.others[reports.others_count++] =
-                peer != NULL ? report_of(peer, raft_id, now_ns) : (struct log_report){.id = id};
+                peer != NULL ? report_of(node, peer, voters->raft_ids[i], now_ns)
+                             : (struct log_report){.id = id};
         }
     }
-    const struct consensus_end stored = consensus_stored_end(node->consensus);
-    if (consensus_end_before(&stored, &node->short_log->change) && !MUTANT("lost-change-ignored")) {
-        reports.lacks_change = true;
-        reports.others_count = node->peers_count;
-        for (uint32_t i = 0; i < node->peers_count; i++) {
-            reports.others[i] = report_of(&node->peers[i], node->peers[i].log.raft_id, now_ns);
-        }
-    }
-    struct safe_end found = safe_end_find(&reports);
-    /* A standby's vote is needed if it was promoted and does not know it (changes.c). */
-    found.has_quorum = found.has_quorum || (!reports.votes && found.longest_up.index != 0) ||
-                       newer_voter_has_quorum(node, members.index, now_ns);
-    return found;
+    return safe_end_find(&reports);
 }
 
-static bool leader_is_known(const struct node *node, uint64_t now_ns)
+/* The marker of release 0.4.0 names no voters, and neither does a corrupt one. */
+static struct safe_end all_peers_judge(struct node *node, uint64_t now_ns)
 {
-    bool is_known = false;
+    struct consensus_voters all = {{datadir_identity(node->dir)->raft_id}, 1};
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
-        is_known = is_known ||
-                   (peer_reachable(peer, now_ns) && !peer->is_guest && peer->status.leader != 0);
+        all.raft_ids[all.count++] = peer->log.raft_id != 0 ? peer->log.raft_id : peer->id;
     }
-    return is_known;
+    return voters_judge(node, &all, true, now_ns);
+}
+
+/* The voters before a lost change committed the entries before it, and may have gone on. */
+static struct safe_end reports_judge(struct node *node, uint64_t now_ns)
+{
+    const struct voters_change *change = &node->short_log->change;
+    if (!lacks_change(node)) {
+        const struct consensus_voters voters = consensus_voters(node->consensus);
+        return voters_judge(node, &voters, false, now_ns);
+    }
+    if (change->after.count == 0) {
+        return all_peers_judge(node, now_ns);
+    }
+    const struct safe_end after = voters_judge(node, &change->after, false, now_ns);
+    if (change->before.count == 0 || MUTANT("old-voters-ignored")) {
+        return after;
+    }
+    const struct safe_end before = voters_judge(node, &change->before, false, now_ns);
+    return safe_end_of_both(&after, &before);
 }
 
 static uint64_t wait_ms(const struct node *node)
 {
     const struct short_log *state = node->short_log;
     const uint64_t seconds = node->config->peer_wait_seconds;
-    if (state->is_torn || (state->stop == LAST_STOP_MACHINE && seconds == 0)) {
+    if (state->is_torn || rejoin_copy(node) != 0 ||
+        (state->stop == LAST_STOP_MACHINE && seconds == 0)) {
         return UINT64_MAX;
     }
     return state->stop == LAST_STOP_MACHINE ? seconds * 1000
@@ -259,21 +280,25 @@ static void restriction_end(struct node *node)
         log_warn(PART, "cannot update the marker file `run`: %s", strerror(errno));
     }
     log_info(PART, "this node votes normally again");
-    *state = (struct short_log){.led = state->led, .term = state->term};
+    *state = (struct short_log){.led = state->led};
     consensus_restrict_vote(node->consensus, state->safe);
 }
 
 /* Returns whether the wait is over. A process that was paused has heard no peer meanwhile. */
-static bool wait_tick(struct node *node, bool is_blocked, uint64_t now_ms)
+static bool wait_tick(struct node *node, bool is_leaderless, bool is_blocked, uint64_t now_ms)
 {
     struct short_log *state = node->short_log;
     const uint64_t gap_ms = now_ms - state->ticked_ms;
+    const uint64_t passed_ms = gap_ms < STATUS_PERIOD_MS ? gap_ms : TICK_MS;
     state->ticked_ms = now_ms;
-    state->waited_ms =
-        is_blocked ? state->waited_ms + (gap_ms < STATUS_PERIOD_MS ? gap_ms : TICK_MS) : 0;
+    state->waited_ms = is_blocked ? state->waited_ms + passed_ms : 0;
+    state->leaderless_ms = is_leaderless ? state->leaderless_ms + passed_ms : 0;
     /* Deleting the marker file is how operators of 0.3.0 end the wait. */
-    state->may_proceed = state->may_proceed || (state->is_torn && !is_marked_torn(node));
-    return is_blocked && (state->may_proceed || state->waited_ms >= wait_ms(node));
+    const bool is_deleted =
+        is_blocked && state->is_torn && !log_is_marked_torn(datadir_fd(node->dir));
+    state->is_commanded = waiver_node(node) != 0 || is_deleted;
+    return (is_leaderless && !state->is_covered && state->is_commanded) ||
+           (is_blocked && state->waited_ms >= wait_ms(node));
 }
 
 /* A node that hears no quorum cannot lead, so its peers must not count on its log. */
@@ -291,6 +316,37 @@ static void cut_off_tick(struct node *node, uint64_t now_ns)
     }
 }
 
+static void restriction_tick(struct node *node, const struct safe_end *found, uint64_t now_ns)
+{
+    struct short_log *state = node->short_log;
+    state->is_covered = !consensus_end_before(&found->longest_up, &state->safe);
+    const bool is_leaderless = !node_leader_is_known(node, now_ns);
+    const bool is_stuck = is_leaderless && !state->is_covered;
+    if (!state->needs_term && is_stuck && found->needs_term) {
+        node->gossip_at_ns = 0;
+    }
+    state->needs_term = is_stuck && found->needs_term;
+    const bool is_blocked = is_stuck && found->absent != 0 &&
+                            (found->has_quorum || newer_voter_has_quorum(node, now_ns));
+    const uint32_t awaited = found->absent != 0 ? found->absent : found->slowest;
+    const bool proceeds = wait_tick(node, is_leaderless, is_blocked, now_ns / 1000000);
+    if (proceeds && !state->proceeds) {
+        log_warn(PART,
+                 "going on without node %u: payments may be lost if this node's disk dropped "
+                 "acknowledged writes",
+                 waiver_node(node) != 0 ? waiver_node(node) : awaited);
+    }
+    state->proceeds = proceeds;
+    const struct consensus_end stored = consensus_stored_end(node->consensus);
+    const struct consensus_end floor = proceeds ? found->longest_up : state->safe;
+    const bool may_lead = !consensus_end_before(&stored, &floor);
+    assert(proceeds || !may_lead);
+    consensus_restrict_vote(node->consensus, may_lead ? (struct consensus_end){0} : floor);
+    const bool is_named = is_blocked || state->leaderless_ms >= WAIT_NAMED_MS;
+    state->wait = (struct short_log_wait){.awaited = is_named && !proceeds ? awaited : 0,
+                                          .blocks = is_blocked && !proceeds};
+}
+
 void short_log_tick(struct node *node)
 {
     struct short_log *state = node->short_log;
@@ -304,32 +360,21 @@ void short_log_tick(struct node *node)
     if (state->safe.term == 0) {
         return;
     }
+    /* A node is counted toward a commit only once it has stored the change that makes it a voter.
+     */
+    const struct consensus_voters voters = consensus_voters(node->consensus);
+    if (!lacks_change(node) &&
+        !consensus_voters_have(&voters, datadir_identity(node->dir)->raft_id)) {
+        restriction_end(node);
+        return;
+    }
     const struct safe_end found = reports_judge(node, now_ns);
     assert(found.end.term != 0 && found.end.term <= state->term + 1);
     state->safe = consensus_end_before(&found.end, &state->safe) ? found.end : state->safe;
     const struct consensus_end stored = consensus_stored_end(node->consensus);
     if (leads || !consensus_end_before(&stored, &state->safe)) {
         restriction_end(node);
-        return;
+    } else {
+        restriction_tick(node, &found, now_ns);
     }
-    state->is_covered = !consensus_end_before(&found.longest_up, &state->safe);
-    const bool is_stuck = !state->is_covered && !leader_is_known(node, now_ns);
-    if (!state->needs_term && is_stuck && found.needs_term) {
-        node->gossip_at_ns = 0;
-    }
-    state->needs_term = is_stuck && found.needs_term;
-    const bool is_blocked = is_stuck && found.has_quorum && found.absent != 0;
-    const bool proceeds = wait_tick(node, is_blocked, now_ns / 1000000);
-    if (proceeds && !state->proceeds) {
-        log_warn(PART,
-                 "going on without node %u: payments may be lost if this node's disk dropped "
-                 "acknowledged writes",
-                 found.absent);
-    }
-    state->proceeds = proceeds;
-    const struct consensus_end floor = proceeds ? found.longest_up : state->safe;
-    const bool may_lead = !consensus_end_before(&stored, &floor);
-    assert(proceeds || !may_lead);
-    consensus_restrict_vote(node->consensus, may_lead ? (struct consensus_end){0} : floor);
-    state->awaited = is_blocked && !proceeds ? found.absent : 0;
 }

@@ -21,7 +21,7 @@
 
 #include "base/mutant.h"
 #include "base/system/log.h"
-#include "consensus/raft/offline.h"
+#include "node/state/errand.h"
 
 static const char *const PART = "doubt";
 
@@ -36,15 +36,22 @@ struct told {
     uint32_t unheard_ticks;
     bool accused; /* they are paused because one peer reports that this disk lost writes */
     uint32_t accused_ticks;
-    bool is_explained;     /* by an unclean stop: the term and the vote are taken to be intact */
-    uint32_t needed_ticks; /* for which the others have had no quorum without this node */
-    uint32_t led_ticks;    /* for which one of them has led */
+    enum log_verdict verdict; /* if the report is true */
+    uint32_t needed_ticks;    /* for which the others have had no quorum without this node */
+    uint32_t led_ticks;       /* for which one of them has led */
+    bool has_new_peer;        /* the marker file `peers` lacks one whose log has begun */
+    struct errand errand;     /* writes that file from the next two */
+    uint64_t begun[NODES_MAX];
+    uint32_t begun_count;
 };
 
 void told_open(struct node *node)
 {
     node->told = node_state_new(node, sizeof(*node->told));
+    doubt_open(node);
     short_log_open(node);
+    waiver_open(node);
+    promote_open(node);
 }
 
 /* Where `format` or `restore` left the logs of this cluster. */
@@ -92,22 +99,35 @@ static void peers_noted_read(struct node *node)
     }
 }
 
+static void peers_write(struct node *node)
+{
+    if (datadir_peers_write(node->dir, node->told->begun, node->told->begun_count) != STATUS_OK) {
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `peers`: check the disk");
+    }
+}
+
+static void peers_store(struct node *node)
+{
+    struct told *told = node->told;
+    if (!told->has_new_peer || told->errand.is_busy) {
+        return;
+    }
+    told->has_new_peer = false;
+    told->begun_count = 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        if (node->peers[i].log.begun) {
+            told->begun[told->begun_count++] = node->peers[i].log.raft_id;
+        }
+    }
+    errand_start(node, &told->errand, peers_write, peers_store);
+}
+
 /* Once for each peer. Not how far it says that it is: a thief of its key might have said so. */
 static void peer_note(struct node *node, struct peer_log *log)
 {
-    if (log->begun || log->present.index <= first_index(node)) {
-        return;
-    }
-    log->begun = true;
-    uint64_t raft_ids[NODES_MAX];
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        if (node->peers[i].log.begun) {
-            raft_ids[count++] = node->peers[i].log.raft_id;
-        }
-    }
-    if (datadir_peers_write(node->dir, raft_ids, count) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "cannot write the marker file `peers`: check the disk");
+    if (!log->begun && log->present.index > first_index(node)) {
+        log->begun = node->told->has_new_peer = true;
+        peers_store(node);
     }
 }
 
@@ -117,11 +137,17 @@ bool told_may_hear(void *data, uint32_t id)
     return (peer != NULL && peer->log.judged) || MUTANT("votes-unheard");
 }
 
+bool told_may_stand(void *data)
+{
+    const struct node *node = data;
+    return node->stop == STOP_NO && told_takes_part(node);
+}
+
 void told_begin(struct node *node)
 {
+    short_log_begin(node);
     membership_learn(node);
     peers_noted_read(node);
-    short_log_begin(node);
     node->told->loaded = consensus_stored_end(node->consensus);
     node->told->unheard = node->peers_count > 0 && !MUTANT("votes-unheard");
     node->told->unheard_ticks = 0;
@@ -164,7 +190,7 @@ static void condemn(struct node *node, const struct consensus_end *told, uint32_
               (unsigned long long)node->told->loaded.term,
               (unsigned long long)node->told->loaded.index, peer, (unsigned long long)told->term,
               (unsigned long long)told->index);
-    doubt_raise(node, node->told->is_explained);
+    doubt_raise(node, node->told->verdict);
 }
 
 /*
@@ -230,23 +256,6 @@ static void accusation_tell(const struct node *node, const struct peer_state *ac
         (unsigned long long)end.index, accuser->id);
 }
 
-/*
- * A log without new entries may also be on a disk that was formatted or restored again, and has
- * forgotten its vote. Only a term above the one that those commands store shows that it is not.
- */
-static bool loss_explain(struct node *node, uint64_t reported_term)
-{
-    const struct consensus_end loaded = node->told->loaded;
-    /* Only a join leaves an empty log or a new incarnation, and it never reuses a Raft id. */
-    const bool has_joined = loaded.index == 0 || datadir_identity(node->dir)->raft_id != node->id;
-    if (has_joined || loaded.index != first_index(node)) {
-        return (has_joined || loaded.index > first_index(node)) &&
-               short_log_explains(node, reported_term);
-    }
-    const uint64_t first_term = loaded.term + (loaded.index == LOG_RESTORED_INDEX ? 1 : 0);
-    return short_log_explains(node, reported_term > first_term ? reported_term : first_term + 1);
-}
-
 /* Ends this life where two say that its log was longer: it was at least as long as both say. */
 static void accusers_look(struct node *node)
 {
@@ -269,12 +278,16 @@ static void accusers_look(struct node *node)
     if (first == NULL) {
         return;
     }
-    node->told->is_explained = loss_explain(node, first->log.accuses.term);
-    if (node->told->is_explained && own_end(node).index == 0) {
+    node->told->verdict = doubt_verdict_if(node, first->log.accuses.term);
+    const bool can_resume = node->told->verdict == VERDICT_RESUME;
+    if (can_resume) {
+        short_log_tear(node);
+    }
+    if (can_resume && own_end(node).index == 0) {
         condemn(node, &first->log.accuses, first->id); /* only a start can restore the members */
     }
     /* A node that can resume keeps its vote for as long as the others may need it. */
-    const bool may_condemn = !node->told->is_explained || others_have_quorum(node);
+    const bool may_condemn = !can_resume || others_have_quorum(node);
     if (may_condemn && second != NULL) {
         condemn(node, &second->log.accuses, second->id);
     }
@@ -318,11 +331,10 @@ static void accused_tick(struct node *node)
     }
     node->told->accused_ticks += others ? 1 : 0;
     node->told->led_ticks = is_led ? node->told->led_ticks + 1 : 0;
-    /* Beside a replaced disk, these lost writes are a second fault. */
-    const struct resume_need need = resume_need(node, node->id);
-    const bool can_refill = hears_accuser || short_log_is_covered(node);
-    const bool is_needed = node->told->is_explained && need.is_needed &&
-                           ((can_refill && !need.is_replaced) || short_log_proceeds(node));
+    struct resume_facts facts = resume_need(node, node->id).facts;
+    facts.can_refill = hears_accuser || short_log_is_covered(node);
+    facts.is_commanded = facts.is_commanded || short_log_proceeds(node);
+    const bool is_needed = node->told->verdict == VERDICT_RESUME && log_may_resume(&facts);
     node->told->needed_ticks = is_needed ? node->told->needed_ticks + 1 : 0;
     const bool resumes = node->told->needed_ticks * TICK_MS >= RESUME_AFTER_MS;
     if (!resumes && (uint64_t)node->told->accused_ticks * TICK_MS <
@@ -381,7 +393,8 @@ void told_tick(struct node *node)
     }
     bool all = true;
     for (uint32_t i = 0; i < node->peers_count; i++) {
-        all = all && (node->peers[i].log.judged || node->peers[i].is_guest);
+        /* A disk that was rolled back to a cluster of one knows no voter that could tell it. */
+        all = all && (node->peers[i].log.judged || (node->peers[i].is_guest && node->voters != 1));
     }
     node->told->unheard_ticks++;
     if (all || node->told->unheard_ticks * TICK_MS >= 2 * node->config->election_timeout_ms) {
@@ -394,6 +407,8 @@ void told_send(struct node *node, const struct peer_state *peer)
 {
     struct consensus_members members;
     consensus_members(node->consensus, &members);
+    const struct consensus_voters voters = consensus_voters(node->consensus);
+    const bool votes = consensus_voters_have(&voters, datadir_identity(node->dir)->raft_id);
     struct link_item item = {
         .kind = LINK_LOG,
         .log = {.raft_id = datadir_identity(node->dir)->raft_id,
@@ -404,7 +419,7 @@ void told_send(struct node *node, const struct peer_state *peer)
                 .committed = consensus_committed_end(node->consensus),
                 .members_index = members.settled ? members.index : 0,
                 .is_member = consensus_is_member(&members, peer->log.raft_id),
-                .stands_aside = !node->votes || node->told->accused || contradiction_holds(node)}};
+                .stands_aside = !votes || node->told->accused || contradiction_holds(node)}};
     short_log_report(node, &item.log);
     peer_item(node, peer->id, &item);
 }
@@ -475,8 +490,9 @@ void told_on_log(struct node *node, uint32_t id, const struct link_log *told)
     log->term = told->term;
     log->is_cut_off = told->is_cut_off;
     log->stands_aside = told->stands_aside;
-    log->resume_until_ms = 0;
-    /* loss_explain takes a raised term as proof that this disk has taken part in Raft. */
+    log->ask = (struct rejoin_ask){0};
+    log->asks_until_ms = 0;
+    /* doubt.c takes a raised term as proof that this disk has taken part in Raft. */
     const bool may_raise = consensus_stored_end(node->consensus).index != first_index(node) ||
                            (log->judged && !node->told->unheard && !node->told->accused);
     if (told->wanted_term != 0 && may_raise &&

@@ -28,18 +28,20 @@
  *                       after 1 and 6 u64 seq and 32 bytes digest of what is here: the copy must
  *                       have them in its history
  *
- * Or, by a node that is in doubt of its disk (doubt.c):
+ * Or, by a quarantined node (rejoin.c):
  *
  *   asker -> server     u32 magic, u64 raft index of its ledger, u64 stored term if it can
- *                       resume (resume.c), u32 zero
- *   server -> asker     u8 verdict (2: this node leads without the asker, and has reached that
- *                       index; 3: it hears another process of the asker; 9: resume; 5: none);
- *                       after 9 u64 term of its entry at that index, or 0
+ *                       resume (resume.c), u32 enum asker_flag (zero up to release 0.4.0)
+ *   server -> asker     u8 verdict (2: rejoin; 3: this node hears another process of the asker;
+ *                       9 and 10: resume; 5: none); after 9 and 10 u64 term of its entry at that
+ *                       index, or 0; after 10 u32 size and its file `members`, padded with zeros
  *
  * What is copied is one LMDB file (compact), as of one committed transaction.
  */
 #ifndef NODE_COPY_FORM_H
 #define NODE_COPY_FORM_H
+
+#include <stdint.h>
 
 enum {
     COPY_MAGIC = 0x50594350,          /* "PCYP": from any node */
@@ -65,6 +67,8 @@ enum {
     COPY_CONFIRM_BYTES = 64,
     COPY_BEHIND_BYTES = 1 + 8 + 32, /* the answer of a node that has not reached the state */
     COPY_RESUME_BYTES = 1 + 8,
+    COPY_MEMBERS_FILE_BYTES = 1024, /* MEMBERS_MAX members take about half of it */
+    COPY_MEMBERS_BYTES = COPY_RESUME_BYTES + 4 + COPY_MEMBERS_FILE_BYTES,
     COPY_CHUNK_BYTES_MAX = 64 * 1024,
     COPY_TRAILER_BYTES = 8 + 32,
     COPY_PIPE_BYTES = 1024 * 1024, /* from the thread that reads to the one that sends */
@@ -106,7 +110,21 @@ enum copy_verdict {
     COPY_AHEAD = 6,
     COPY_HAS_JOURNAL = 7,
     COPY_AGREED = 8, /* as COPY_FOLLOWS, and the position is agreed */
-    COPY_RESUME = 9
+    COPY_RESUME = 9,
+    COPY_RESUME_MEMBERS = 10 /* only to an asker with ASKER_LACKS_MEMBERS */
+};
+
+enum asker_flag {
+    ASKER_IS_FAULTY = 1, /* it is the one faulty node of the fault model */
+    ASKER_IS_COPY = 2,
+    ASKER_CAN_RESUME = 4,
+    ASKER_LACKS_MEMBERS = 8
+};
+
+struct rejoin_ask {
+    uint64_t index; /* of the asker's ledger */
+    uint64_t term;  /* its stored term once it asks to resume, or else 0 */
+    uint32_t flags; /* enum asker_flag */
 };
 
 #endif

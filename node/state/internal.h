@@ -51,9 +51,9 @@ struct peer_log {
     struct consensus_end end;       /* these four are from its last struct link_log */
     uint64_t term;
     bool is_cut_off;
-    bool stands_aside;            /* also set while it waits to rejoin */
-    uint64_t resume_until_ms;     /* until then it counts as asking to resume (resume.c) */
-    bool may_resume;              /* the operator has allowed that */
+    bool stands_aside;            /* also set while it is quarantined as a faulty node */
+    struct rejoin_ask ask;        /* its last request from quarantine; {0} once it has left that */
+    uint64_t asks_until_ms;       /* until then it counts as asking (rejoin.c) */
     uint64_t members_index;       /* as it says: of the members that it goes by, */
     bool lists;                   /* and this node is one of them */
     bool begun;                   /* it has more than `format` makes: noted on this node's disk */
@@ -149,6 +149,7 @@ struct node {
     struct contradiction *contradiction;
     struct core *core;
     struct divergence *diverge;
+    struct doubt *doubt;
     struct watched_files *files;
     struct footprint *footprint;
     struct forwards *forward;
@@ -157,12 +158,14 @@ struct node {
     struct membership *membership;
     struct overload *overload;
     struct proceed *proceed;
+    struct promote *promote;
     struct read_index *read_index;
     struct short_log *short_log;
     struct submit *submit;
     struct told *told;
     struct transfer_state *transfer; /* node/transfer/state.h */
-    struct list states;              /* the allocations of node_state_new */
+    struct waiver *waiver;
+    struct list states; /* the allocations of node_state_new */
 };
 
 /* ---- admin.c: for the gateway, any thread */
@@ -185,6 +188,8 @@ uint32_t node_voters(const struct node *node);
 uint32_t node_trip_ms(const struct node *node);
 /* Heard of within PEER_SILENT_MS. */
 bool peer_reachable(const struct peer_state *peer, uint64_t now_ns);
+/* Does this node or a reachable voter follow a leader? */
+bool node_leader_is_known(const struct node *node, uint64_t now_ns);
 /* Each STATUS_PERIOD_MS, on every node: who votes? */
 void membership_learn(struct node *node);
 

@@ -383,6 +383,9 @@ static void body_write(struct buffer *out, const struct link_item *item)
         write_bytes(out, item->bytes.data, item->bytes.size);
         break;
     case LINK_PROCEED:
+        write_u64(out, item->ticket);
+        write_u32(out, item->without);
+        break;
     case LINK_TERM_ASK:
         write_u64(out, item->ticket);
         break;
@@ -460,6 +463,9 @@ static void body_read(struct reader *reader, struct link_item *item)
         item->bytes = rest_read(reader);
         break;
     case LINK_PROCEED:
+        item->ticket = read_u64(reader);
+        item->without = reader_left(reader) > 0 ? read_u32(reader) : 0;
+        break;
     case LINK_TERM_ASK:
         item->ticket = read_u64(reader);
         break;

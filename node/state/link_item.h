@@ -122,6 +122,7 @@ struct link_item {
     int64_t time_ns;
     bool known; /* DIGEST_TELL: the digest at seq is still kept */
     struct digest digest;
+    uint32_t without; /* PROCEED: the awaited node; 0 up to release 0.4.0 */
     struct link_status status;
     struct link_log log;
     struct link_applied applied;

@@ -43,6 +43,17 @@ bool peer_reachable(const struct peer_state *peer, uint64_t now_ns)
            now_ns - peer->heard_at_ns < (uint64_t)PEER_SILENT_MS * 1000000;
 }
 
+bool node_leader_is_known(const struct node *node, uint64_t now_ns)
+{
+    bool is_known = node->leader != 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        is_known = is_known ||
+                   (peer_reachable(peer, now_ns) && !peer->is_guest && peer->status.leader != 0);
+    }
+    return is_known;
+}
+
 void membership_learn(struct node *node)
 {
     struct consensus_members members;

@@ -1,10 +1,11 @@
 /* Decides when a peer has answered, or will not. */
 #include "node/transfer/copy_question.h"
 
-static size_t answer_bytes(uint8_t verdict)
+size_t copy_answer_bytes(uint8_t verdict)
 {
     return verdict == COPY_NOT_REACHED || verdict == COPY_AHEAD ? COPY_BEHIND_BYTES
            : verdict == COPY_RESUME                             ? COPY_RESUME_BYTES
+           : verdict == COPY_RESUME_MEMBERS                     ? COPY_MEMBERS_BYTES
                                                                 : 1;
 }
 
@@ -15,7 +16,7 @@ static void on_data(struct stream *stream, void *data, const uint8_t *bytes, siz
     for (size_t i = 0; i < size && !question->ended; i++) {
         question->answer[question->answer_size] = bytes[i];
         question->answer_size++;
-        question->answered = question->answer_size == answer_bytes(question->answer[0]);
+        question->answered = question->answer_size == copy_answer_bytes(question->answer[0]);
         question->ended = question->answered;
     }
 }

@@ -12,13 +12,16 @@ struct copy_question {
     uint8_t bytes[COPY_CONFIRM_BYTES];
     size_t size;
     bool answered; /* within COPY_ANSWER_MS */
-    uint8_t answer[COPY_BEHIND_BYTES];
+    uint8_t answer[COPY_MEMBERS_BYTES];
     size_t answer_size;
     /* while it is asked */
     bool dialing;
     struct stream *stream;
     bool ended;
 };
+
+/* The size of an answer that begins with this verdict. */
+size_t copy_answer_bytes(uint8_t verdict);
 
 /* All but bytes and size is zero before. */
 void copy_question_ask(struct node *node, const struct consensus_options *options, uint32_t peer,

@@ -13,6 +13,7 @@
 
 #include "base/system/log.h"
 #include "node/state/copy_form.h"
+#include "node/transfer/copy_question.h"
 #include "node/transfer/copy_send.h"
 #include "node/transfer/state.h"
 
@@ -104,6 +105,21 @@ static void copy_begin(struct copy_job *copy)
 
 /* ---- the stream ---------------------------------------------------------------------------- */
 
+static void rejoin_asked(struct copy_job *copy)
+{
+    const uint8_t *bytes = copy->ask.data;
+    const struct rejoin_ask ask = {
+        .index = get_u64(bytes + 4), .term = get_u64(bytes + 12), .flags = get_u32(bytes + 20)};
+    const struct rejoin_answer answer = rejoin_answer(copy->owner, copy->peer, &ask);
+    uint8_t out[COPY_MEMBERS_BYTES] = {(uint8_t)answer.verdict};
+    put_u64(out + 1, answer.term);
+    if (answer.members.size != 0 && answer.members.size <= COPY_MEMBERS_FILE_BYTES) {
+        put_u32(out + COPY_RESUME_BYTES, (uint32_t)answer.members.size);
+        memcpy(out + COPY_RESUME_BYTES + 4, answer.members.data, answer.members.size);
+    }
+    copy_answer(copy, out, copy_answer_bytes(out[0]));
+}
+
 static void copy_asked(struct copy_job *copy)
 {
     struct node *node = copy->owner;
@@ -111,13 +127,7 @@ static void copy_asked(struct copy_job *copy)
     copy->wanted_index = get_u64(copy->ask.data + 4);
     copy->asked = true;
     if (magic == COPY_MAGIC_LEADS) {
-        const enum copy_verdict verdict = doubt_answer(node, copy->peer, copy->wanted_index);
-        struct peer_state *asker = node_peer(node, copy->peer);
-        const bool resumes = verdict == COPY_DENIED && asker != NULL &&
-                             resume_is_allowed(node, asker, get_u64(copy->ask.data + 12));
-        uint8_t answer[COPY_RESUME_BYTES] = {(uint8_t)(resumes ? COPY_RESUME : verdict)};
-        put_u64(answer + 1, consensus_term_at(node->consensus, copy->wanted_index));
-        copy_answer(copy, answer, resumes ? sizeof(answer) : 1);
+        rejoin_asked(copy);
         return;
     }
     if (magic == COPY_MAGIC_CONFIRM || magic == COPY_MAGIC_OBJECT) {

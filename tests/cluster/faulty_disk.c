@@ -3,7 +3,8 @@
  * named by PAYLEDGER_TEST_FAULT exists, writes and syncs of one kind of file fail with EIO: its
  * first letter says which, 'l' for LMDB's data file, 'r' for all others (raft's log, term and
  * vote). With 'h' all of them hang instead, until the file is gone. With 'a' the kernel has no
- * place for further asynchronous writes (fs.aio-max-nr). With 'd' no directory can be listed.
+ * place for further asynchronous writes (fs.aio-max-nr). With 'd' no directory can be listed. With
+ * 's' the disk is so slow that no write to the Raft log completes, and the process keeps running.
  */
 #define _GNU_SOURCE
 #include <dirent.h>
@@ -65,7 +66,7 @@ static bool fails(int fd)
     }
     char kind = fault_after_hanging();
     bool ledger = strstr(path, "data.mdb") != NULL;
-    if (kind == 0 || kind == 'a' || kind == 'd' || ledger != (kind == 'l')) {
+    if (kind == 0 || kind == 'a' || kind == 'd' || kind == 's' || ledger != (kind == 'l')) {
         return false;
     }
     errno = EIO;
@@ -133,6 +134,9 @@ long syscall(long number, ...)
     if (number == SYS_io_submit && fault_after_hanging() == 'r') {
         errno = EIO;
         return -1;
+    }
+    if (number == SYS_io_submit && fault() == 's') {
+        return b;
     }
     if (number == SYS_io_setup && fault() == 'a') {
         errno = EAGAIN;

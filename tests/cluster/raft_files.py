@@ -49,6 +49,20 @@ def flip(path, at):
     overwrite(path, at, bytes([path.read_bytes()[at] ^ 4]))
 
 
+def checksum(data):
+    value = 0
+    for byte in data:
+        value ^= byte << 24
+        for _ in range(8):
+            value = (value << 1 ^ (0x04c11db7 if value >> 31 else 0)) & 0xffffffff
+    return value
+
+
+def reseal(path, at, body, end):
+    """Gives a changed batch the checksum of its new data."""
+    overwrite(path, at + 4, struct.pack("<I", checksum(path.read_bytes()[body:end])))
+
+
 def tear(cluster, number):
     """Leaves what a power cut during a write can leave: data behind an unwritten sector."""
     path = open_segment(cluster, number)

@@ -10,6 +10,7 @@ from exit_statuses import DATA_STATUS
 from harness import case
 from membership import taken_in
 from node_logs import logged
+from raft_files import checksum
 from rollback import filled, pay, rest
 from state_transfer import SMALL_LOG, Weight
 
@@ -45,15 +46,6 @@ def closed(raft):
 
 def segment_name(first, last):
     return f"{first:016}-{last:016}"
-
-
-def checksum(data):
-    value = 0
-    for byte in data:
-        value ^= byte << 24
-        for _ in range(8):
-            value = (value << 1 ^ (0x04c11db7 if value >> 31 else 0)) & 0xffffffff
-    return value
 
 
 def segment_of(term, entry):

@@ -8,10 +8,12 @@ from harness import case
 from health import all_spare
 from lmdb_pages import committed, ledger_path
 from membership import add_nodes, join
-from raft_files import Ledger, batches, closed_segments, flip, open_segment, overwrite, raft_dir
+from raft_files import (Ledger, batches, closed_segments, flip, open_segment, overwrite, raft_dir,
+                        reseal)
 from waits import proceed, reported_wait
 
 NO_END = "peer_wait_seconds = 0"
+FIRST_SEQ_AT = 16  # in an entry
 
 
 async def log_damaged_beside_an_absent_node(run, damage, nodes=3):
@@ -113,6 +115,17 @@ async def a_corrupt_first_entry_is_written_again(run):
     ledger.cluster.start(2)
     await resumes(ledger)
     assert segment.read_bytes() == intact
+
+
+@case(120, slow=True)
+async def a_log_that_lost_every_list_of_members_gets_it_from_a_peer(run):
+    ledger = await log_damaged_beside_an_absent_node(run, "applied")
+    cluster = ledger.cluster
+    segment = closed_segments(cluster, 2)[0]
+    flip(segment, batches(segment)[0][1] + 4)
+    raft_dir(cluster, 2).joinpath("members").unlink()
+    cluster.start(2)
+    await resumes(ledger)
 
 
 @case(120, slow=True)
@@ -309,3 +322,55 @@ async def a_new_voter_resumes_in_a_cluster_that_never_had_an_election(run):
     empty = pathlib.Path(ledger_path(cluster, 2)).read_bytes()
     cluster.tool("cluster", "add", "2", "3", "--node", f"127.0.0.1:{cluster.nodes[1].client_port}")
     await resumes_without_its_writes(ledger, empty)
+
+
+async def pays_after_proceed(ledger, absent=3):
+    """One command, on the node that status names, makes the two running nodes pay."""
+    cluster = ledger.cluster
+    waiting = await reported_wait(cluster, 1, "vote_withheld", absent)
+    assert proceed(cluster, waiting, absent).returncode == 0
+    await cluster.wait_leader(40)
+    await ledger.pay()
+    assert await posted(await ledger.run.client(cluster, 2), ledger.account) == ledger.paid
+    cluster.start(absent)
+    await all_spare(cluster, 60)
+    await cluster.wait_equal()
+
+
+@case(150, slow=True)
+async def a_log_that_contradicts_its_ledger_needs_no_restore(run):
+    ledger = await log_damaged_beside_an_absent_node(run, "applied")
+    segment = open_segment(ledger.cluster, 2)
+    at, body, end = max(batches(segment), key=lambda batch: (batch[2] - batch[1] > 100, batch[0]))
+    flip(segment, body + FIRST_SEQ_AT + 1)
+    reseal(segment, at, body, end)
+    ledger.cluster.start(2)
+    await ledger.logged(2, "do not belong together")
+    await pays_after_proceed(ledger)
+
+
+@case(150, slow=True)
+async def a_ledger_that_contradicts_its_log_is_replaced_and_the_log_resumes(run):
+    other = await Ledger.start(run, payments=3, nodes=1, name="other")
+    await other.stop()
+    ledger = await log_damaged_beside_an_absent_node(run, "dropped")
+    shutil.copy(ledger_path(other.cluster, 1), ledger_path(ledger.cluster, 2))
+    ledger.cluster.start(2)
+    await ledger.logged(2, "do not belong together")
+    await resumes(ledger)
+
+
+@case(150, slow=True)
+async def a_lost_vote_beside_an_absent_node_needs_no_restore(run):
+    ledger = await log_damaged_beside_an_absent_node(run, "dropped")
+    for file in raft_dir(ledger.cluster, 2).glob("metadata?"):
+        file.unlink()
+    ledger.cluster.start(2)
+    await pays_after_proceed(ledger)
+
+
+@case(150, slow=True)
+async def a_new_incarnation_beside_an_absent_node_needs_no_restore(run):
+    ledger = await log_damaged_beside_an_absent_node(run, "dropped")
+    join(ledger.cluster, 2)
+    await pays_after_proceed(ledger)

@@ -4,24 +4,17 @@ import re
 import shutil
 import uuid
 
+from book import posted
 from client import payment
 from harness import case
-from journal_transfer import sealed
+from health import problems, shown
 from lmdb_pages import ledger_path
 from raft_files import Ledger, batches, open_segment, overwrite, raft_dir, tear
-from waits import proceed, reported_wait
+from rollback import put_back
+from waits import proceed, reboot, reported_wait
 
 NO_END = "peer_wait_seconds = 0"
 GOES_ON = "going on without node"
-BOOT_ID_AT = 17
-
-
-def reboot(cluster, *numbers):
-    """Makes the last process of these stopped nodes one of another boot."""
-    for number in numbers:
-        marker = pathlib.Path(cluster.data_dir(number), "run")
-        if marker.exists():
-            marker.write_bytes(sealed(marker.read_bytes()[:BOOT_ID_AT] + 36 * b"0"))
 
 
 async def last_write_dropped(run, raft):
@@ -161,3 +154,67 @@ async def a_torn_log_does_not_wait_for_a_node_that_must_rejoin(run):
         for path in raft_dir(cluster, 3).iterdir():
             path.unlink()
     await pays_beside_a_lost_log(run, empty)
+
+
+def move_without_moved(cluster, number):
+    old = shutil.copytree(cluster.data_dir(number), f"{cluster.dir}/old{number}")
+    put_back(old, cluster.data_dir(number))
+
+
+@case(90, slow=True)
+async def a_copied_directory_is_awaited_and_moved_is_named(run):
+    ledger, _ = await last_write_dropped(run, "peer_wait_seconds = 1")
+    cluster = ledger.cluster
+    reboot(cluster, 2, 3)
+    move_without_moved(cluster, 1)
+    cluster.start(2)
+    await ledger.logged(2, "serves clients", 3)
+    cluster.start(1)
+    await shown(cluster, 2, "the copy", lambda status: "payledgerd moved" in status["summary"])
+    cluster.start(3)
+    await reported_wait(cluster, 3, "vote_withheld", 1)
+    await ledger.logged(3, "no leader for 10 s")
+    assert "payledgerd moved" in (await cluster.status(3))["summary"]
+    await ledger.stop(1)
+    cluster.vouch(1, check=True)
+    cluster.start(1)
+    await cluster.wait_leader(40)
+    await ledger.pay()
+    await cluster.wait_equal()
+    client = await run.client(cluster, 3)
+    assert await posted(client, ledger.account) == ledger.paid
+    assert GOES_ON not in cluster.log_text(2) + cluster.log_text(3)
+
+
+@case(90, slow=True)
+async def the_operator_can_go_on_without_a_copy(run):
+    ledger = await Ledger.start(run, raft=NO_END)
+    cluster = ledger.cluster
+    cluster.kill(1, 2, 3)
+    reboot(cluster, 2, 3)
+    move_without_moved(cluster, 1)
+    cluster.start()
+    await reported_wait(cluster, 2, "vote_withheld", 1)
+    assert proceed(cluster, 2, 1).returncode == 0
+    await cluster.wait_new_life(1)
+    await ledger.pay()
+    assert await posted(await run.client(cluster, 1), ledger.account) == ledger.paid
+
+
+@case(90, slow=True)
+async def a_restricted_node_without_a_quorum_names_its_wait_and_accepts_proceed(run):
+    ledger = await Ledger.start(run, raft=NO_END)
+    cluster = ledger.cluster
+    cluster.kill(1, 2, 3)
+    reboot(cluster, 1, 2, 3)
+    cluster.start(1)
+    status = await shown(cluster, 1, "the wait", lambda status: problems(status, "vote_withheld"))
+    assert "1 of 3 nodes is up" in status["summary"], status
+    assert proceed(cluster, 1, 2).returncode == 0
+    cluster.start(2)  # the command was about node 2, so the wait for node 3 stands
+    await reported_wait(cluster, 1, "vote_withheld", 3)
+    assert await cluster.leader() is None
+    cluster.kill(2)
+    assert proceed(cluster, 1, 3).returncode == 0
+    cluster.start(2)
+    await ledger.check()

@@ -1,5 +1,18 @@
 """Waits for an absent node: what status says about them, and the command that ends them."""
+import pathlib
+
 from cluster import wait_until
+from journal_transfer import sealed
+
+BOOT_ID_AT = 17
+
+
+def reboot(cluster, *numbers):
+    """Makes the last process of these stopped nodes one of another boot."""
+    for number in numbers:
+        marker = pathlib.Path(cluster.data_dir(number), "run")
+        if marker.exists():
+            marker.write_bytes(sealed(marker.read_bytes()[:BOOT_ID_AT] + 36 * b"0"))
 
 
 async def reported_wait(cluster, asked, code, absent):

@@ -14,7 +14,7 @@ target_link_libraries(payledger-sim PRIVATE
                       pl_node ${RAFT_STATIC} $<LINK_LIBRARY:WHOLE_ARCHIVE,${LMDB_STATIC}>
                       ${CMOCKA_LIBRARY})
 foreach(symbol open close pwrite writev fdatasync fsync unlink statvfs fail_stop random_bytes
-        log_write consensus_format process_boot_id)
+        log_write consensus_format process_boot_id log_abandon_look log_abandon datadir_new_life)
     target_link_options(payledger-sim PRIVATE "LINKER:--wrap=${symbol}")
 endforeach()
 set_target_properties(payledger-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

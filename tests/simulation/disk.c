@@ -106,6 +106,45 @@ static void image_put(struct disk *disk, const struct operation *operation)
     }
 }
 
+void disk_members_store(struct disk *disk, const struct raft *raft)
+{
+    struct raft_buffer encoded;
+    if (raft->configuration_committed_index > disk->members_index &&
+        raft_configuration_encode(&raft->configuration_committed, &encoded) == 0) {
+        free(disk->members.bytes);
+        disk->members =
+            (struct disk_entry){.size = encoded.len, .bytes = copy_of(encoded.base, encoded.len)};
+        disk->members_index = raft->configuration_committed_index;
+        raft_free(encoded.base);
+    }
+}
+
+void disk_abandon(struct disk *disk, const struct consensus_manifest *manifest)
+{
+    if (disk->damaged != 0) {
+        disk_cut(disk, disk->damaged - 1);
+        disk->damaged = 0;
+    }
+    if (disk_last(disk) >= manifest->index && disk_last(disk) >= disk->snapshot.index) {
+        return;
+    }
+    disk_cut(disk, 0);
+    if (manifest->index > disk->snapshot.index) {
+        uint8_t bytes[MANIFEST_BYTES];
+        manifest_encode(manifest, bytes);
+        snapshot_free(&disk->snapshot);
+        disk->snapshot = (struct disk_snapshot){
+            .index = manifest->index,
+            .term = manifest->term,
+            .configuration_index = disk->members_index,
+            .configuration_size = disk->members.size,
+            .configuration = copy_of(disk->members.bytes, disk->members.size),
+            .size = sizeof(bytes),
+            .bytes = copy_of(bytes, sizeof(bytes))};
+    }
+    disk->first = disk->snapshot.index + 1;
+}
+
 void disk_copy(struct disk *to, const struct disk *from)
 {
     assert(from->operations.next == NULL || list_empty(&from->operations));
@@ -353,7 +392,7 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *vote,
                    size_t *count)
 {
     const struct disk *disk = &process_of(io)->disk;
-    if (disk->damaged) {
+    if (disk->damaged != 0) {
         return RAFT_CORRUPT;
     }
     *term = disk->term;
@@ -389,6 +428,9 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *vote,
 static void io_tick(void *data)
 {
     struct process *process = data;
+    if (process->consensus == NULL) {
+        return; /* the node has closed a log that it may not vote with */
+    }
     uint64_t period = process->tick_ms * MILLISECONDS;
     world_after(process_delay(process, period), process, io_tick, process);
     process->tick(&process->consensus->io);
@@ -463,6 +505,9 @@ static int io_append(struct raft_io *io, struct raft_io_append *request,
                                                     .size = buffer->len,
                                                     .bytes = copy_of(buffer->base, buffer->len),
                                                     .hash = disk_hash(buffer->base, buffer->len)};
+        if (entries[i].type == RAFT_CHANGE) {
+            faults_at_change(process);
+        }
     }
     operation_begin(process);
     return 0;

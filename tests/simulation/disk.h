@@ -6,6 +6,7 @@
 #define TESTS_SIMULATION_DISK_H
 
 #include "base/list.h"
+#include "consensus/consensus.h"
 #include "tests/simulation/world.h"
 
 #include <raft.h>
@@ -38,14 +39,16 @@ struct disk {
     raft_index first; /* index of entries[0] */
     /* Of an installed snapshot whose state is not here: the log that it replaced is gone. */
     raft_index stateless;
+    struct disk_entry members; /* the file `members`, which no fault removes */
+    raft_index members_index;
     struct list operations;
     /* faults */
     uint64_t slow_ns; /* added to every operation */
     bool fail_next;
     bool full;
-    bool broken;  /* a write failed: nothing after it was begun */
-    bool hangs;   /* nothing completes */
-    bool damaged; /* found at load */
+    bool broken;        /* a write failed: nothing after it was begun */
+    bool hangs;         /* nothing completes */
+    raft_index damaged; /* this entry is corrupt, which is found at load; 0: none is */
     /* the next write of term or vote ends the process: 1 before, 2 after it */
     uint32_t die_at_vote;
 };
@@ -71,6 +74,10 @@ bool disk_holds(const struct disk *disk, raft_index index, uint64_t hash);
 void disk_resume(struct process *process);
 /* Loses entries after `last`. */
 void disk_cut(struct disk *disk, raft_index last);
+/* As the product does with the file `members`, at the end of each round of its loop. */
+void disk_members_store(struct disk *disk, const struct raft *raft);
+/* As log_abandon: cuts the log at its damage, and makes it reach the manifest's index. */
+void disk_abandon(struct disk *disk, const struct consensus_manifest *manifest);
 /* What is on the disk of a process that is down; what `to` had is forgotten. */
 void disk_copy(struct disk *to, const struct disk *from);
 uint64_t disk_hash(const void *bytes, size_t size);

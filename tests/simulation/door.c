@@ -175,6 +175,7 @@ static void request_run(void *data)
     session->login.given = request->sender.user != 0;
     session->login.found = true;
     session->login.who = (struct login){.sender = request->sender, .until_ns = INT64_MAX};
+    session->order.newest = NULL; /* the clients share the session, but not their order */
     exchange_begin(session, text_of(request->text));
 }
 

@@ -212,7 +212,7 @@ static void rot(struct dice *dice)
     uint64_t index = ledger_written(process->node->ledger).index;
     process_end(process, DEATH_KILL);
     if (dice_chance(dice, 50) || process->copied) {
-        disk->damaged = true;
+        disk->damaged = disk_last(disk) > 1 ? disk_last(disk) : 2;
         process->rotten = true;
     } else if (index > disk->snapshot.index + 1 && index > disk->first) {
         disk_cut(disk, index - 1);
@@ -337,6 +337,43 @@ void faults_moment(enum moment moment, struct process *process)
     world_note("strike", process->id, moment * 10 + arm->action);
     uint64_t delay = dice_chance(&strike->dice, 70) ? 0 : dice_below(&strike->dice, 3000);
     world_after(delay * MICROSECONDS, NULL, strike_run, strike);
+}
+
+static struct {
+    bool is_on;
+    struct dice dice;
+} changes;
+
+void faults_strike_changes(uint64_t seed)
+{
+    dice_seed(&changes.dice, seed);
+    changes.is_on = dice_chance(&changes.dice, 70);
+}
+
+/* The node may lose its network first, and a slow disk may miss what its peers have stored. */
+void faults_at_change(struct process *process)
+{
+    struct dice *dice = &changes.dice;
+    if (!changes.is_on || ended || strikes_count + 2 * MOMENT_COUNT >= FAULTS_MAX / 2 ||
+        !dice_chance(dice, process == process_leader() ? 20 : 3)) {
+        return;
+    }
+    if (dice_chance(dice, 40)) {
+        isolate(process, true, true);
+        heal_after(dice, 100, 4000);
+    } else if (dice_chance(dice, 50)) {
+        process->disk_faulty = true;
+        process->disk.slow_ns = 300 * MILLISECONDS;
+        disk_well_after(process, dice, 1000);
+    }
+    struct strike *strike = &strikes[strikes_count++];
+    *strike = (struct strike){.process = process,
+                              .action = dice_chance(dice, 50) ? ACTION_KILL : ACTION_POWER,
+                              .life = process->life};
+    dice_seed(&strike->dice, dice_next(dice));
+    world_note("strike at a change", process->id, strike->action);
+    world_after(dice_below(dice, dice_chance(dice, 50) ? 2000 : 250000) * MICROSECONDS, NULL,
+                strike_run, strike);
 }
 
 static void arm_strike(struct dice *dice)

@@ -23,5 +23,8 @@ void faults_print(void);
 void faults_end(void);
 
 void faults_moment(enum moment moment, struct process *process);
+/* From now on, in most seeds, a node may end just as it stores a membership change. */
+void faults_strike_changes(uint64_t seed);
+void faults_at_change(struct process *process);
 
 #endif

@@ -12,17 +12,18 @@ void health_watch(struct process *process, struct oracle_figures *figures)
 {
     const struct metrics *metrics = &process->node->metrics;
     uint64_t term = raft_current_term(process->consensus->raft);
-    assert(term < TERMS_MAX);
+    assert(term % RAFT_FORCED_TERMS < TERMS_MAX);
+    uint32_t *leader = &leaders[term % RAFT_FORCED_TERMS]; /* a forced term continues the count */
     if (figures->terms < term) {
         figures->terms = term;
     }
     if (raft_state(process->consensus->raft) == RAFT_LEADER) {
-        if (leaders[term] == 0) {
-            leaders[term] = process->id;
+        if (*leader == 0) {
+            *leader = process->id;
             figures->elections++;
             world_note("leader", process->id, term);
-        } else if (leaders[term] != process->id) {
-            world_fail("nodes %u and %u lead in term %llu", leaders[term], process->id,
+        } else if (*leader != process->id) {
+            world_fail("nodes %u and %u lead in term %llu", *leader, process->id,
                        (unsigned long long)term);
         }
     }

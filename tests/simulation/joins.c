@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "node/cluster/cluster.h"
-#include "node/recovery/recovery.h"
+#include "tests/simulation/faults.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,8 +14,7 @@ static struct {
     struct dice dice;
     bool runs;
     uint64_t count;
-    uint64_t doubted_index[PROCESSES_MAX]; /* of the ledgers of those that wait for a new life */
-    struct members_wish wish;              /* of which the leader is told again and again */
+    struct members_wish wish; /* of which the leader is told again and again */
 } joins;
 
 bool joins_are_done(void)
@@ -47,7 +46,8 @@ uint64_t joins_count(void)
 
 uint32_t joins_majority(void)
 {
-    return joins.wish.want == MEMBERS_AS_THEY_ARE ? processes_count / 2 + 1 : 2; /* of three */
+    return joins.wish.want == MEMBERS_AS_THEY_ARE ? processes_count / 2 + 1
+                                                  : (processes_count - 2) / 2 + 1;
 }
 
 bool joins_removed(const struct process *process)
@@ -84,51 +84,18 @@ void joins_replace(struct process *process)
     process->joining = true;
     process->rotten = false;
     process->renewed = false;
-    process->dead = false;
     process->copied = true; /* its ledger may be ahead of its log */
     world_note("join", process->id, joins.count);
     process_start_after(process, dice_between(&joins.dice, 10, 3000) * MILLISECONDS);
 }
 
-static void new_life(struct process *process)
+void joins_renew(struct process *process)
 {
-    struct datadir *dir = NULL;
-    char error[DATADIR_ERROR_BYTES] = "";
-    process_current = process;
-    if (datadir_open(&dir, &process->config, error, sizeof(error)) != STATUS_OK ||
-        datadir_new_life(dir, joins.doubted_index[process->place]) != STATUS_OK) {
-        world_fail("no new life for node %u: %s", process->id, error);
-    }
-    datadir_close(dir);
-    process_current = NULL;
     disk_empty(&process->disk);
     process->raft_id = 0;
     process->renewed = true;
-    process->dead = false;
     process->copied = true;
     world_note("new life", process->id, ++joins.count);
-    process_start_after(process, 5 * MILLISECONDS);
-}
-
-static void await_run(void *data)
-{
-    struct process *process = data;
-    for (uint32_t i = 0; i < processes_count && process->dead && !process->held; i++) {
-        if (process_serves(&processes[i]) &&
-            doubt_answer(processes[i].node, process->id, joins.doubted_index[process->place]) ==
-                COPY_LEADS) {
-            new_life(process);
-        }
-    }
-    if (process->dead) {
-        world_after(COPY_RETRY_MS * MILLISECONDS, NULL, await_run, process);
-    }
-}
-
-void joins_await_leader(struct process *process)
-{
-    joins.doubted_index[process->place] = process->node->opened_index;
-    world_after(10 * MILLISECONDS, NULL, await_run, process);
 }
 
 /* Another node that is damaged, or has not got everything, is one disk too
@@ -139,7 +106,7 @@ static bool others_are_whole(const struct process *process)
     for (uint32_t i = 0; i < processes_count; i++) {
         const struct process *other = &processes[i];
         if (other != process &&
-            (leader == NULL || other->rotten || other->dead || !process_serves(other) ||
+            (leader == NULL || other->rotten || !process_serves(other) ||
              disk_last(&other->disk) < consensus_last_applied(leader->consensus))) {
             return false;
         }
@@ -147,7 +114,7 @@ static bool others_are_whole(const struct process *process)
     return true;
 }
 
-/* ---- two of five go, and come back ---------------------------------------------------------- */
+/* ---- two nodes go, and come back ------------------------------------------------------------ */
 
 static void heed_run(void *data)
 {
@@ -192,7 +159,8 @@ static void wish_run(void *data)
 static void two_go(void)
 {
     const uint32_t first = (uint32_t)dice_below(&joins.dice, processes_count);
-    const uint32_t second = (first + 1 + (uint32_t)dice_below(&joins.dice, 4)) % processes_count;
+    const uint32_t second =
+        (first + 1 + (uint32_t)dice_below(&joins.dice, processes_count - 1)) % processes_count;
     joins.count++;
     joins.wish =
         (struct members_wish){.want = MEMBERS_REMOVE, .count = 2, .nodes = {first + 1, second + 1}};
@@ -208,7 +176,7 @@ static void join_run(void *data)
     }
     struct process *process = &processes[dice_below(&joins.dice, processes_count)];
     if (joins.wish.want == MEMBERS_AS_THEY_ARE && joins_are_done() && others_are_whole(process)) {
-        if (processes_count == 5 && dice_chance(&joins.dice, 40)) {
+        if (dice_chance(&joins.dice, 40)) {
             two_go();
         } else {
             joins_replace(process);
@@ -221,6 +189,7 @@ void joins_begin(uint64_t seed)
 {
     dice_seed(&joins.dice, seed * 17 + 3);
     joins.runs = true;
+    faults_strike_changes(dice_next(&joins.dice));
     world_after(dice_between(&joins.dice, 500, 4000) * MILLISECONDS, NULL, join_run, NULL);
 }
 

@@ -1,6 +1,6 @@
 /*
  * Disks that are lost for good: the node joins anew, in a new life, and a leader takes it in. One
- * at a time, as with real disks: the next one goes when all nodes vote again. Of five nodes two may
+ * at a time, as with real disks: the next one goes when all nodes vote again. Two nodes may
  * be removed instead, and added later with new disks.
  */
 #ifndef TESTS_SIMULATION_JOINS_H
@@ -23,8 +23,7 @@ bool joins_removed(const struct process *process);
 /* The process ends, and starts on an empty disk as `payledgerd join` makes it. */
 void joins_replace(struct process *process);
 
-/* Of a process in doubt that is about to end: as node/start.c, it asks the others until one leads
- * without it, and starts in a new life with the ledger that it has. */
-void joins_await_leader(struct process *process);
+/* The running process has become another incarnation, with the ledger that it has. */
+void joins_renew(struct process *process);
 
 #endif

@@ -2,13 +2,19 @@
 
 #include "base/check.h"
 #include "node/datadir/proceed_request.h"
-#include "tests/simulation/process.h"
+#include "node/recovery/recovery.h"
+#include "tests/simulation/oracle.h"
 #include "tests/simulation/stale.h"
+#include "tests/simulation/steps.h"
 
 #include <fcntl.h>
 #include <unistd.h>
 
-enum { PATIENCE_S = 3 }; /* a shorter wait may be for reports that are on their way */
+enum {
+    PATIENCE_S = 3, /* a shorter wait may be for reports that are on their way */
+    TURN_MS = 100,
+    PAY_TURNS = 5
+};
 
 static struct {
     uint64_t since_ns; /* 0: no node waits */
@@ -40,7 +46,7 @@ static uint32_t absent_of(const struct process *process)
     return id != 0 && processes[id - 1].held ? (uint32_t)id : 0;
 }
 
-void operator_look(void)
+static void command_end(void)
 {
     if (command.absent != 0 &&
         (proceed_request_is_taken(command.fd) ||
@@ -49,8 +55,14 @@ void operator_look(void)
         (void)close(command.dir_fd);
         command.since_ns = command.absent = 0;
     }
+}
+
+/* Runs the command once some node has waited for PATIENCE_S. */
+static void look(uint32_t (*awaited_of)(const struct process *process))
+{
+    command_end();
     for (uint32_t i = 0; i < processes_count && command.absent == 0; i++) {
-        const uint32_t absent = process_serves(&processes[i]) ? absent_of(&processes[i]) : 0;
+        const uint32_t absent = process_serves(&processes[i]) ? awaited_of(&processes[i]) : 0;
         if (absent == 0) {
             continue;
         }
@@ -66,4 +78,45 @@ void operator_look(void)
         return;
     }
     command.since_ns = command.absent != 0 ? command.since_ns : 0;
+}
+
+void operator_look(void)
+{
+    look(absent_of);
+}
+
+static uint32_t held_awaited_by(const struct process *process)
+{
+    const uint64_t id = metric_get(&process->node->metrics, METRIC_AWAITED_NODE);
+    return id != 0 && processes[id - 1].held ? (uint32_t)id : 0;
+}
+
+bool operator_sees_through(const struct process *away, uint64_t limit_s)
+{
+    const uint64_t end_ns = world.now_ns + limit_s * SECONDS;
+    uint64_t number = 0;
+    for (uint32_t turn = 0; world.now_ns < end_ns; turn++) {
+        const struct oracle_figures log = oracle_figures();
+        bool is_named = false;
+        bool loses_nothing = false;
+        for (uint32_t i = 0; i < processes_count; i++) {
+            const struct process *process = &processes[i];
+            if (process_serves(process)) {
+                is_named = is_named || held_awaited_by(process) != 0;
+                loses_nothing =
+                    loses_nothing || (told_takes_part(process->node) &&
+                                      disk_holds(&process->disk, log.last_index, log.last_hash));
+            }
+        }
+        if ((number != 0 && oracle_payment(number) != NULL) || (is_named && !loses_nothing)) {
+            return true;
+        }
+        look(held_awaited_by);
+        struct process *leader = process_leader();
+        if (leader != NULL && leader != away && turn % PAY_TURNS == 0) {
+            number = clients_pay(leader);
+        }
+        pass(TURN_MS * MILLISECONDS);
+    }
+    return false;
 }

@@ -60,6 +60,7 @@ uint64_t payment_number(const struct uuid *uuid);
 
 struct oracle_figures {
     uint64_t entries, payments, elections, terms, compared;
+    uint64_t last_index, last_hash; /* of the last entry that any node has applied */
 };
 struct oracle_figures oracle_figures(void);
 

@@ -14,6 +14,7 @@
 #include "tests/simulation/door.h"
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
+#include "tests/simulation/quarantine.h"
 #include "tests/simulation/stale.h"
 #include "tests/simulation/wire.h"
 
@@ -238,6 +239,7 @@ static void round_end(struct process *process)
     if (queue_count(&node->ledger_thread->queue) > 0) {
         step_plan(process);
     }
+    disk_members_store(&process->disk, consensus->raft);
     oracle_watch(process);
 }
 
@@ -300,7 +302,7 @@ static void bury(struct process *process)
     if (process->restart) {
         process->restart = false;
         process_start_after(process, 5 * MILLISECONDS);
-    } else if (process->death == DEATH_STOP && !process->dead) {
+    } else if (process->death == DEATH_STOP) {
         process_start_after(process, dice_between(&world.dice, 200, 2000) * MILLISECONDS);
     }
 }
@@ -368,17 +370,6 @@ void process_resume(struct process *process)
 
 /* ---- starts -------------------------------------------------------------------------------- */
 
-/* It waits for a new life: right where its log was damaged, a failure elsewhere. */
-static void refuse(struct process *process, const char *why)
-{
-    if (!process->rotten || process->renewed) {
-        world_fail("node %u refuses to start: %s", process->id, why);
-    }
-    process->dead = true;
-    joins_await_leader(process);
-    process_die(DEATH_STOP, why);
-}
-
 static void damaged(void *data, const char *what)
 {
     if (!stale_was(process_current)) {
@@ -435,7 +426,8 @@ static bool restore_run(void *data, const struct consensus_manifest *manifest)
     return reached;
 }
 
-static void consensus_begin_life(struct process *process)
+/* False: the node may not vote with this log. */
+static bool consensus_begin_life(struct process *process)
 {
     struct node *node = process->node;
     struct consensus *consensus = calloc(1, sizeof(*consensus));
@@ -470,17 +462,14 @@ static void consensus_begin_life(struct process *process)
     char error[512];
     process->consensus = consensus;
     enum status status = consensus_start_core(consensus, &options, error, sizeof(error));
-    if (status != STATUS_OK) {
-        refuse(process, error);
-    }
     node->consensus = consensus;
-    if (!node_log_is_whole(node)) {
-        refuse(process, "the log lost its tail");
+    (status == STATUS_OK ? doubt_log_loaded : doubt_log_refused)(node);
+    if (doubt_verdict(node) > VERDICT_RESTRICT) {
+        node->consensus = process->consensus = NULL;
+        return false;
     }
     told_begin(node);
-    if (process->rotten && process->disk.damaged) {
-        world_fail("node %u runs on a damaged log", process->id);
-    }
+    return true;
 }
 
 static void begin_life(void *data)
@@ -500,10 +489,12 @@ static void begin_life(void *data)
         return;
     }
     ledger_begin_life(process);
-    if (doubt_look(node)) {
-        refuse(process, "it is in doubt");
+    status = doubt_audit(node); /* it finds the markers, and no segment */
+    assert(status == STATUS_OK);
+    if (doubt_verdict(node) > VERDICT_RESTRICT || !consensus_begin_life(process)) {
+        quarantine_begin(process);
+        return;
     }
-    consensus_begin_life(process);
     gossip_refresh(node);
     door_process_up(process);
     world_after(dice_between(&world.dice, 1, 20) * MILLISECONDS, process, tick_run, process);
@@ -514,7 +505,7 @@ static void begin_life(void *data)
 static void start_run(void *data)
 {
     struct process *process = data;
-    if (process->up || process->dead || process->held) {
+    if (process->up || process->held) {
         return;
     }
     process->up = true;

@@ -79,9 +79,9 @@ static void explain(uint32_t group)
 {
     for (uint32_t i = 0; i < processes_count; i++) {
         const struct process *process = &processes[i];
-        const char *what = process->dead ? "dead" : !process->up ? "down" : "up";
+        const char *what = !process->up ? "down" : "up";
         (void)printf("  node %u%s: %s%s", process->id, (group >> i & 1) != 0 ? " (healed)" : "",
-                     what, process->up && process->consensus == NULL ? ", fetching the state" : "");
+                     what, process->fetching != NULL ? ", fetching the state" : "");
         if (process_serves(process)) {
             (void)printf(", role %d term %llu last %llu applied %llu seq %llu of %llu",
                          (int)consensus_role(process->consensus),
@@ -122,12 +122,32 @@ static uint32_t choose_majority(struct dice *dice)
     uint32_t count = 0;
     while (count < processes_count / 2 + 1) {
         uint32_t place = (uint32_t)dice_below(dice, processes_count);
-        if ((group >> place & 1) == 0 && !processes[place].dead && !processes[place].rotten) {
+        if ((group >> place & 1) == 0 && !processes[place].rotten) {
             group |= 1U << place;
             count++;
         }
     }
     return group;
+}
+
+/* Beside a faulty node or a membership change, the others pay or say whom they wait for. */
+static void run_without_one(struct dice *dice)
+{
+    struct process *away = &processes[dice_below(dice, processes_count)];
+    if (away->held || joins_majority() == 1) {
+        return; /* it was removed, or it may be the only voter */
+    }
+    world.phase = "one node is away";
+    process_end(away, DEATH_KILL);
+    away->held = true;
+    for (uint32_t i = 0; i < processes_count; i++) {
+        process_start_after(&processes[i], 0);
+    }
+    if (!operator_sees_through(away, ANSWER_S)) {
+        explain(((1U << processes_count) - 1) & ~(1U << away->place));
+        world_fail("nothing is paid without node %u, and no node names that wait", away->id);
+    }
+    away->held = false;
 }
 
 void run_heal(struct dice *dice)
@@ -136,9 +156,11 @@ void run_heal(struct dice *dice)
     copies_crashes = 0;
     joins_end();
     stale_end();
+    if (!joins_are_done() || tails_are_lost()) {
+        run_without_one(dice);
+    }
     clients_finish();
     const uint32_t all = (1U << processes_count) - 1;
-    /* A node that has no vote yet, or must rejoin, is no part of a quorum. */
     const uint32_t group = joins_are_done() && !tails_are_lost() ? choose_majority(dice) : all;
     for (uint32_t i = 0; i < processes_count; i++) {
         if ((group >> i & 1) == 0) {

@@ -80,6 +80,34 @@ static bool other_disk_is_lost(const struct process *process)
     return is_lost;
 }
 
+static uint32_t voters_count(void *bytes, size_t size)
+{
+    struct raft_configuration members;
+    raft_configuration_init(&members);
+    const int failed = raft_configuration_decode(&(struct raft_buffer){bytes, size}, &members);
+    assert(failed == 0);
+    const uint32_t count = members_voters(&members).count;
+    raft_configuration_close(&members);
+    return count;
+}
+
+/* The fewest voters that the entry at `from` or a later one was stored under. */
+static uint32_t voters_min(const struct disk *disk, raft_index from)
+{
+    const struct disk_snapshot *snapshot = &disk->snapshot;
+    uint32_t fewest = snapshot->index == 0
+                          ? 0
+                          : voters_count(snapshot->configuration, snapshot->configuration_size);
+    for (size_t i = 0; i < disk->count; i++) {
+        const struct disk_entry *entry = &disk->entries[i];
+        if (entry->type == RAFT_CHANGE) {
+            const uint32_t count = voters_count(entry->bytes, entry->size);
+            fewest = disk->first + i <= from || count < fewest ? count : fewest;
+        }
+    }
+    return fewest;
+}
+
 void tails_drop(struct process *process, struct dice *dice)
 {
     struct disk *disk = &process->disk;
@@ -89,7 +117,8 @@ void tails_drop(struct process *process, struct dice *dice)
     }
     const uint64_t kept = disk->snapshot.index > 1 ? disk->snapshot.index : 1;
     const uint64_t count = dice_between(dice, 1, 4);
-    if (disk_last(disk) >= kept + count) {
+    /* What a sole voter loses is gone. */
+    if (disk_last(disk) >= kept + count && voters_min(disk, disk_last(disk) - count + 1) > 1) {
         disk_cut(disk, disk_last(disk) - count);
         world_note("lost-tail", process->id, disk_last(disk));
         process->rotten = true;

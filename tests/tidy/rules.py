@@ -72,6 +72,8 @@ WITHOUT_TEST = {
     "node/recovery/files.c": "tests/cluster/test_deleted_files.py",
     "node/datadir/datadir_doubt.c": "tests/cluster/test_resume.py",
     "node/recovery/short_log.c": "tests/cluster/test_unclean_stop.py",
+    "node/recovery/waiver.c": "tests/unit/node/recovery/test_promote.c",
+    "consensus/raft/sole_voter.c": "tests/cluster/test_resize.py",
     "node/recovery/discarded.c": "tests/cluster/test_unclean_stop.py",
     "node/datadir/run_marker.c": "tests/cluster/test_unclean_stop.py",
     "node/datadir/proceed_request.c": "tests/cluster/test_unclean_stop.py",

@@ -254,9 +254,38 @@ static void a_leader_does_not_remove_itself(void **state)
     expect_nothing(&world);
 }
 
+static void the_last_voters_stay_until_one_that_stays_has_a_vote(void **state)
+{
+    (void)state;
+    struct world world = world_of(2);
+    world.view.nodes[0].unwanted = world.view.nodes[1].unwanted = true;
+    becomes(&world, LIFE(3));
+    member(&world, LIFE(3), MEMBER_STANDBY);
+    expect(&world, MEMBER_VOTE, LIFE(3));
+}
+
+static void a_forced_change_must_give_a_quorum_that_is_lacking(void **state)
+{
+    (void)state;
+    struct world world = world_of(3);
+    const struct consensus_voters three = {{1, 2, 3}, 3};
+    becomes(&world, LIFE(2));
+    world.view.nodes[1].stands_aside = true;
+    assert_int_equal(members_force(&three, &world.view).absent, 0);
+    world.view.nodes[2].reachable = false;
+    struct members_forced forced = members_force(&three, &world.view);
+    assert_true(forced.absent == 3 && forced.voters.raft_ids[1] == LIFE(2));
+    forced = members_force(&(struct consensus_voters){{1, 3}, 2}, &world.view);
+    assert_true(forced.absent == 3 && forced.voters.raft_ids[2] == LIFE(2));
+    world.view.nodes[1].stands_aside = false; /* an old disk, whose successor may be voting */
+    assert_int_equal(members_force(&three, &world.view).absent, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_last_voters_stay_until_one_that_stays_has_a_vote),
+        cmocka_unit_test(a_forced_change_must_give_a_quorum_that_is_lacking),
         cmocka_unit_test(who_is_as_he_was_changes_nothing),
         cmocka_unit_test(a_new_life_takes_the_place_of_the_old_one),
         cmocka_unit_test(an_old_life_that_still_speaks_is_not_replaced),

@@ -105,12 +105,43 @@ static void a_lost_membership_change_needs_every_report(void **state)
 {
     (void)state;
     struct log_reports reports = reports_of(3, (uint64_t[]){10, 0});
-    reports.voters = 2;
-    reports.lacks_change = true;
+    reports.needs_all = true;
     end_is(&reports, UNKNOWN);
     assert_int_equal(safe_end_find(&reports).absent, 3);
     reports.others[1].is_replaced = true; /* it was not promoted */
     end_is(&reports, 10);
+}
+
+static void a_cut_off_voter_counts_only_for_a_log_that_reaches_its_own(void **state)
+{
+    (void)state;
+    struct log_reports reports = reports_of(3, (uint64_t[]){10, 0});
+    reports.others[0].is_cut_off = true;
+    reports.own = (struct consensus_end){TERM, 10};
+    assert_true(safe_end_find(&reports).has_quorum);
+    reports.own.index = 9;
+    assert_false(safe_end_find(&reports).has_quorum);
+    assert_int_equal(safe_end_find(&reports).longest_up.index, 0);
+}
+
+static void without_an_absent_voter_the_slowest_is_named(void **state)
+{
+    (void)state;
+    struct log_reports reports = reports_of(3, (uint64_t[]){10, 12});
+    assert_int_equal(safe_end_find(&reports).slowest, 3);
+    reports.others[0].term = TERM;
+    assert_true(safe_end_find(&reports).slowest == 2 && safe_end_find(&reports).absent == 0);
+}
+
+static void two_sets_of_voters_need_the_reports_of_both(void **state)
+{
+    (void)state;
+    const struct log_reports before = reports_of(3, (uint64_t[]){10, 0});
+    const struct log_reports after = reports_of(2, (uint64_t[]){10});
+    const struct safe_end one = safe_end_find(&after);
+    const struct safe_end other = safe_end_find(&before);
+    const struct safe_end both = safe_end_of_both(&one, &other);
+    assert_true(one.end.index == 10 && both.end.term == TERM + 1 && both.absent == 3);
 }
 
 int main(void)
@@ -124,6 +155,9 @@ int main(void)
         cmocka_unit_test(a_voter_that_left_binds_only_if_its_report_is_needed),
         cmocka_unit_test(a_leader_that_kept_running_is_enough),
         cmocka_unit_test(a_lost_membership_change_needs_every_report),
+        cmocka_unit_test(a_cut_off_voter_counts_only_for_a_log_that_reaches_its_own),
+        cmocka_unit_test(without_an_absent_voter_the_slowest_is_named),
+        cmocka_unit_test(two_sets_of_voters_need_the_reports_of_both),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,4 @@
 /* A rig's node has an empty log of raft, and peers. */
-#include "node/cluster/cluster.h"
 #include "node/recovery/recovery.h"
 
 #include "tests/support/check.h"
@@ -8,6 +7,19 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
+
+static bool is_quarantined(struct node *node)
+{
+    check_ok(doubt_audit(node));
+    return doubt_verdict(node) > VERDICT_RESTRICT;
+}
+
+static bool is_whole(struct node *node)
+{
+    check_ok(doubt_audit(node));
+    doubt_log_loaded(node);
+    return doubt_verdict(node) == VERDICT_VOTE;
+}
 
 /* The same identity in another file. */
 static void identity_copy(struct node *node)
@@ -27,30 +39,30 @@ static void identity_copy(struct node *node)
 static void test_only_a_node_without_peers_runs_in_a_copied_folder(void **state)
 {
     struct node *node = &((struct node_rig *)*state)->node;
-    assert_false(doubt_look(node));
+    assert_false(is_quarantined(node));
     if (datadir_place(node->dir) == IDENTITY_UNKNOWN) {
         skip(); /* the tests' directory is on another file system */
     }
     identity_copy(node);
-    assert_true(doubt_look(node));
+    assert_true(is_quarantined(node));
     const uint32_t peers_count = node->peers_count;
     node->peers_count = 0;
-    assert_false(doubt_look(node));
+    assert_false(is_quarantined(node));
     node->peers_count = peers_count;
 }
 
 static void test_a_log_that_ends_before_the_ledger_is_refused(void **state)
 {
     struct node *node = &((struct node_rig *)*state)->node;
-    assert_true(node_log_is_whole(node));
+    assert_true(is_whole(node));
     node->opened_index = 7;
-    assert_false(node_log_is_whole(node));
+    assert_false(is_whole(node));
     /* What was copied from a peer this node never acknowledged. */
     check_ok(datadir_copy_index_write(node->dir, 7));
-    assert_true(node_log_is_whole(node));
+    assert_true(is_whole(node));
     /* What a ledger that was given up had from the log counts all the same. */
     check_ok(datadir_log_index_write(node->dir, 3));
-    assert_false(node_log_is_whole(node));
+    assert_false(is_whole(node));
 }
 
 static void test_only_a_new_life_ends_a_doubt_that_was_noted(void **state)
@@ -61,7 +73,7 @@ static void test_only_a_new_life_ends_a_doubt_that_was_noted(void **state)
     check_ok(datadir_log_index_write(node->dir, 7));
     check_ok(datadir_doubt_write(node->dir));
     check_ok(datadir_vouch(node->dir));
-    assert_true(doubt_look(node));
+    assert_true(is_quarantined(node));
     for (int i = 0; i < 2; i++) { /* as after a crash before the last step */
         check_ok(datadir_new_life(node->dir, node->opened_index));
         assert_int_equal(faccessat(dir, "raft.old/metadata1", F_OK, 0), 0);
@@ -71,7 +83,7 @@ static void test_only_a_new_life_ends_a_doubt_that_was_noted(void **state)
     check_ok(identity_read(dir, &identity));
     assert_true(consensus_number(identity.self.raft_id) == 1 && identity.self.raft_id != 1);
     assert_false(datadir_is_doubted(node->dir));
-    assert_true(node_log_is_whole(node));
+    assert_int_equal(doubt_applied_index(node), 0);
 }
 
 static void test_the_logs_of_the_last_incarnations_are_preserved(void **state)
@@ -89,20 +101,6 @@ static void test_the_logs_of_the_last_incarnations_are_preserved(void **state)
     assert_int_equal(faccessat(dir, "raft.old.3", F_OK, 0), -1);
 }
 
-static void test_a_new_life_takes_a_leader_who_can_do_without_the_node(void **state)
-{
-    struct node_rig *rig = *state;
-    struct node *node = &rig->node;
-    const struct link_status follows = {.leader = 1};
-    node_rig_lead(rig);
-    assert_int_equal(doubt_answer(node, 3, 0), COPY_DENIED);
-    gossip_on_status(node, 2, &follows);
-    assert_int_equal(doubt_answer(node, 3, 0), COPY_LEADS);
-    assert_int_equal(doubt_answer(node, 3, 1000), COPY_DENIED);
-    gossip_on_status(node, 3, &follows);
-    assert_int_equal(doubt_answer(node, 3, 0), COPY_RUNS_TWICE);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -113,8 +111,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_only_a_new_life_ends_a_doubt_that_was_noted,
                                         node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(test_the_logs_of_the_last_incarnations_are_preserved,
-                                        node_rig_set_up, node_rig_tear_down),
-        cmocka_unit_test_setup_teardown(test_a_new_life_takes_a_leader_who_can_do_without_the_node,
                                         node_rig_set_up, node_rig_tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

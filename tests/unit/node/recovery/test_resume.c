@@ -25,7 +25,8 @@ static void resume(void *data)
 {
     struct node *node = data;
     atomic_store(&node->admission.closed, true); /* it exits instead of restarting */
-    resume_run(node, peer_term, false);
+    doubt_log_refused(node);
+    resume_run(node, peer_term, TEXT(""));
 }
 
 static uint64_t snapshot_index_after_resume(struct node *node, uint64_t term)

@@ -106,7 +106,7 @@ static void a_log_that_ends_before_what_was_told_ends_this_life(void **state)
     assert_int_equal(status, RESTARTED);
     assert_non_null(strstr(output, "reported to node 2 that it had term=3 index=51"));
     /* The next start refuses by itself. */
-    assert_true(doubt_look(node));
+    assert_true(datadir_is_doubted(node->dir));
     /* What a leader had cut off may be missing. */
     told_on_cut(node, &(struct consensus_end){3, 51});
     told_on_cut(node, &(struct consensus_end){2, 99}); /* never less than before */

@@ -1,0 +1,145 @@
+"""Crashes and absences while a cluster grows from one node, or shrinks."""
+import asyncio
+import pathlib
+import struct
+
+from book import posted
+from client import payment
+from cluster import wait_until
+from harness import case
+from health import all_spare
+from lmdb_pages import ledger_path
+from membership import add_nodes, join, votes
+from preload import preloaded
+from raft_files import Ledger, batches, open_segment, overwrite
+from rollback import pay
+from waits import reboot, reported_wait
+
+RAFT_CHANGE = 3
+
+
+def members_command(cluster, verb, *numbers):
+    cluster.tool("cluster", verb, *map(str, numbers), "--node",
+                 f"127.0.0.1:{cluster.nodes[1].client_port}", timeout_s=60)
+
+
+async def two_join(ledger):
+    """Starts nodes 2 and 3 beside node 1. They are no members yet."""
+    cluster = ledger.cluster
+    await cluster.wait_leader()
+    add_nodes(cluster, 2, 3)
+    for number in (2, 3):
+        join(cluster, number)
+
+    async def heard():
+        return sum(node["reachable"] for node in (await cluster.status(1))["nodes"]) == 3
+    await wait_until("the new nodes to be heard", 20, heard)
+
+
+def stored(cluster, number):
+    segment = open_segment(cluster, number)
+    return segment.read_bytes()[:batches(segment)[-1][2]]
+
+
+@case(120, slow=True)
+async def a_sole_voter_does_not_reuse_an_entry_that_its_disk_missed(run):
+    ledger = await Ledger.start(run, nodes=1)
+    cluster = ledger.cluster
+    fault = pathlib.Path(cluster.dir, "fault")
+    await ledger.stop()
+    cluster.start(1, env={"LD_PRELOAD": preloaded(run, cluster, "tests/cluster/faulty_disk.c"),
+                          "PAYLEDGER_TEST_FAULT": str(fault)})
+    await two_join(ledger)
+    cluster.pause(3)  # two nodes get their votes together, so node 2 only receives the log
+    cluster.post(1, "cluster.add", {"nodes": [2, 3]})
+    await ledger.logged(1, "node 3 is receiving the log")
+    await cluster.wait_equal()
+    client = await run.client(cluster, 1)
+    fault.write_text("s")
+    unstored = [payment(ledger.book.bank, ledger.account, 1000) for _ in range(2)]
+    calls = []
+    for one in unstored:
+        calls.append(asyncio.create_task(client.call("payment.create", one)))
+
+        async def arrived(one=one):
+            return bytes.fromhex(one["id"].replace("-", "")) in stored(cluster, 2)
+        await wait_until("the entry to reach node 2", 10, arrived)
+    cluster.kill(1)
+    await asyncio.gather(*calls, return_exceptions=True)
+    cluster.start(1)
+    await ledger.logged(1, "role=leader", 3)
+    await pay(await run.client(cluster, 1), ledger.book, ledger.account, 5)
+    ledger.paid += 5
+    cluster.resume(3)
+    await all_spare(cluster, 40)
+    await cluster.lead(2)
+    await ledger.check()
+
+
+def drop_changes(cluster, number, count):
+    """Drops the log's writes from its `count`-th last membership change on."""
+    segment = open_segment(cluster, number)
+    data, writes = segment.read_bytes(), batches(segment)
+    changes = [at for at, body, _ in writes
+               if (RAFT_CHANGE,) in struct.iter_unpack("<8xB7x", data[at + 16:body])]
+    overwrite(segment, changes[-count], bytes(writes[-1][2] - changes[-count]))
+
+
+async def forgets_the_growth(run, changes, knows_peers):
+    ledger = await Ledger.start(run, nodes=1, raft="peer_wait_seconds = 1")
+    cluster = ledger.cluster
+    alone = cluster.write_config(path=cluster.config + ".alone")
+    await ledger.stop()
+    file = pathlib.Path(ledger_path(cluster, 1))
+    before = file.read_bytes()
+    cluster.start(1)
+    await two_join(ledger)
+    members_command(cluster, "add", 2, 3)
+    await all_spare(cluster)
+    cluster.kill(1)
+    file.write_bytes(before)
+    drop_changes(cluster, 1, changes)
+    reboot(cluster, 1)
+    await ledger.pay(3)
+    for number in (2, 3):
+        cluster.pause(number)
+    cluster.start(1, config=None if knows_peers else alone)
+    await ledger.logged(1, "no leader for 10 s")
+    await reported_wait(cluster, 1, "vote_withheld", 2)
+    assert cluster.log_text(1).count("role=leader") == 2
+    await ledger.stop(1)
+    for number in (2, 3):
+        cluster.resume(number)
+    cluster.start(1)
+    await all_spare(cluster, 60)
+    await ledger.pay()
+    assert await posted(await run.client(cluster, 1), ledger.account) == ledger.paid
+
+
+@case(120, slow=True)
+async def a_node_that_lost_the_promotions_does_not_pay_alone(run):
+    await forgets_the_growth(run, changes=2, knows_peers=True)
+
+
+@case(120, slow=True)
+async def a_node_that_lost_every_trace_of_its_peers_does_not_pay_alone(run):
+    await forgets_the_growth(run, changes=6, knows_peers=False)
+
+
+@case(120, slow=True)
+async def a_quorum_pays_although_one_node_missed_the_shrink(run):
+    ledger = await Ledger.start(run, nodes=5, raft="peer_wait_seconds = 1")
+    cluster = ledger.cluster
+    await cluster.lead(1)
+    cluster.kill(3)
+    reboot(cluster, 3)
+    members_command(cluster, "remove", 4, 5)
+    for number in (4, 5):
+        await cluster.wait_exit(number, 30)
+        del cluster.nodes[number]
+    await ledger.pay()
+    cluster.kill(1, 2)
+    cluster.start(2, 3)
+    await cluster.wait_leader(30)
+    await ledger.check()
+    assert await votes(cluster, 3, 1, 2, 3)

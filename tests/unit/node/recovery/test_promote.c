@@ -1,0 +1,95 @@
+/* Node 2 runs as a new incarnation, node 3 is absent, and this node's log ends at OWN. */
+#include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
+
+#include "consensus/raft/internal.h"
+#include "tests/support/check.h"
+#include "tests/support/node_rig.h"
+
+#define NEW_ID (UINT64_C(7) << 32 | 2)
+
+enum { TERM = 3, OWN = 50 };
+
+static struct consensus_voters forced;
+
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker requires these names */
+struct consensus_voters __wrap_consensus_voters(const struct consensus *consensus);
+struct consensus_voters __wrap_consensus_voters(const struct consensus *consensus)
+{
+    (void)consensus;
+    return (struct consensus_voters){{1, 2, 3}, 3};
+}
+
+bool __wrap_consensus_force_voters(struct consensus *consensus,
+                                   const struct consensus_voters *voters, uint32_t peer,
+                                   uint64_t seen_term);
+bool __wrap_consensus_force_voters(struct consensus *consensus,
+                                   const struct consensus_voters *voters, uint32_t peer,
+                                   uint64_t seen_term)
+{
+    (void)consensus;
+    assert_true(peer == 2 && seen_term == TERM);
+    forced = *voters;
+    return true;
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
+
+static void wait_beside(struct node_rig *rig, uint64_t log_index, uint64_t ledger_index)
+{
+    struct node *node = &rig->node;
+    node->leader = 0;
+    node->votes = true;
+    node->consensus->guard.stored = (struct consensus_end){TERM, OWN};
+    node_peer(node, 2)->log =
+        (struct peer_log){.raft_id = NEW_ID, .end = {TERM, log_index}, .stands_aside = true};
+    forced.count = 0;
+    for (uint32_t ms = 0; ms <= 2 * RESUME_AFTER_MS; ms += STATUS_PERIOD_MS) {
+        rig->now_ns += STATUS_PERIOD_MS * UINT64_C(1000000);
+        gossip_on_status(node, 2, &(struct link_status){.term = TERM, .index = ledger_index});
+        waiver_tick(node, rig->now_ns);
+        promote_tick(node, rig->now_ns);
+    }
+}
+
+static void only_the_operator_gives_a_vote_without_a_leader(void **state)
+{
+    struct node_rig *rig = *state;
+    wait_beside(rig, OWN, OWN);
+    assert_true(promote_awaited(&rig->node) == 3 && forced.count == 0);
+    waiver_grant(&rig->node, 3);
+    wait_beside(rig, OWN, OWN);
+    assert_true(forced.count == 3 && forced.raft_ids[1] == NEW_ID && forced.raft_ids[2] == 3);
+}
+
+static void a_longer_log_or_ledger_is_never_overruled(void **state)
+{
+    struct node_rig *rig = *state;
+    waiver_grant(&rig->node, 3);
+    wait_beside(rig, OWN + 1, 0);
+    assert_int_equal(forced.count, 0);
+    wait_beside(rig, 1, OWN + 1);
+    assert_int_equal(forced.count, 0);
+}
+
+static void the_permission_lapses_when_the_node_returns(void **state)
+{
+    struct node_rig *rig = *state;
+    rig->node.leader = 0;
+    waiver_grant(&rig->node, 3);
+    gossip_on_status(&rig->node, 3, &(struct link_status){0});
+    waiver_tick(&rig->node, rig->now_ns);
+    wait_beside(rig, OWN, OWN);
+    assert_true(promote_awaited(&rig->node) == 3 && forced.count == 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(only_the_operator_gives_a_vote_without_a_leader),
+        TEST(a_longer_log_or_ledger_is_never_overruled),
+        TEST(the_permission_lapses_when_the_node_returns),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
