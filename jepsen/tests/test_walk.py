@@ -25,9 +25,9 @@ def event(payment, seq, kind="posted", **more):
     return {"id": payment, "seq": seq, "term": 2, "type": f"payment.{kind}", **more}
 
 
-def verdict(events, ack=ACK, fault=None, confirmed=False):
+def verdict(events, ack=ACK, fault=None, confirmed=False, forced=()):
     try:
-        return checks.safety(events, [ack], [fault] if fault else [], LEADERS, confirmed)
+        return checks.safety(events, [ack], [fault] if fault else [], LEADERS, confirmed, forced)
     except Failure as failure:
         return failure.kind
 
@@ -56,6 +56,13 @@ class Safety(unittest.TestCase):
         self.assertEqual(verdict([], fault=fault), ["expired wait"])
         for change in ({"abandoned": set()}, {"dropped": uuid.UUID(SECOND).bytes}):
             self.assertEqual(verdict([], fault=dataclasses.replace(fault, **change)),
+                             "lost-payment")
+
+    def test_a_forced_vote_excuses_only_what_no_running_node_had(self):
+        forced = checks.ForcedVote(6.0, absent={1}, kept=uuid.UUID(SECOND).bytes)
+        self.assertEqual(verdict([], forced=[forced]), ["forced vote"])
+        for change in ({"absent": set()}, {"kept": uuid.UUID(FIRST).bytes}, {"time": 4.0}):
+            self.assertEqual(verdict([], forced=[dataclasses.replace(forced, **change)]),
                              "lost-payment")
 
     def test_only_a_faulty_leaders_own_response_is_excused(self):

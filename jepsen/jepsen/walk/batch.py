@@ -15,6 +15,7 @@ from typing import Any
 
 from .. import paths, sandbox, tools
 from . import plan
+from .machine import MUTANT_PRELOADS
 
 OLD_RELEASE = "4afd7926"  # 0.4.0
 WALK_S_MAX = 900
@@ -36,8 +37,8 @@ def _programs(build: str, seeds: list[int]) -> str:
             raise ValueError(f"there is no {old}; scripts/build-release {OLD_RELEASE} makes it")
         shutil.copy2(old, Path(directory, "payledgerd-old"))
     tools.program("jnet")
-    tools.preload("clockshim")
-    tools.preload("flushed")
+    for name in ("clockshim", "flushed", *MUTANT_PRELOADS):
+        tools.preload(name)
     return directory
 
 

@@ -45,6 +45,18 @@ class Fault:
         return self.kind.endswith("-ledger")
 
 
+@dataclasses.dataclass
+class ForcedVote:
+    """The operator went on without absent nodes, and gave new members their votes."""
+    time: float
+    absent: set[int]
+    kept: bytes  # the logs and ledgers of the other nodes
+
+    def loses(self, ack: Ack) -> bool:
+        return bool(self.absent) and ack.time <= self.time and \
+            uuid.UUID(ack.id).bytes not in self.kept
+
+
 def excuse(ack: Ack, faults: list[Fault], leaders: dict[int, int], confirmed: bool) -> str | None:
     """Which of the two exceptions to safety covers the loss of this payment."""
     for fault in faults:
@@ -57,7 +69,7 @@ def excuse(ack: Ack, faults: list[Fault], leaders: dict[int, int], confirmed: bo
 
 
 def safety(events: list[dict[str, Any]], acks: list[Ack], faults: list[Fault],
-           leaders: dict[int, int], confirmed: bool) -> list[str]:
+           leaders: dict[int, int], confirmed: bool, forced: list[ForcedVote]) -> list[str]:
     """Compares the posted payments with the responses. Returns the excused losses."""
     for field in ("id", "reference", "original"):
         counts = collections.Counter(event[field] for event in events if event.get(field))
@@ -74,7 +86,8 @@ def safety(events: list[dict[str, Any]], acks: list[Ack], faults: list[Fault],
     excused = []
     for ack in acks:
         if (ack.id, ack.seq, ack.term) not in posted:
-            reason = excuse(ack, faults, leaders, confirmed)
+            reason = "forced vote" if any(one.loses(ack) for one in forced) else \
+                excuse(ack, faults, leaders, confirmed)
             if not reason:
                 raise Failure("lost-payment", f"{ack.id} was acknowledged at {ack.time:.2f} s with "
                               f"seq {ack.seq} in term {ack.term}, and is not in the history there")
@@ -91,6 +104,10 @@ def voter_sets(core: set[int], changing: set[int]) -> list[set[int]]:
     """The voters that a cluster may have while some nodes are being added or removed."""
     return [core | set(some) for count in range(len(changing) + 1)
             for some in itertools.combinations(sorted(changing), count)]
+
+
+def may_lack_quorum(possible: list[set[int]], voteless: set[int]) -> bool:
+    return any(len(voters - voteless) <= len(voters) // 2 for voters in possible)
 
 
 def may_wait(problem: str, nodes: int, faults: list[Fault], rejoining: int) -> bool:

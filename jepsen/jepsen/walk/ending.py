@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 
 from . import checks
 from .backups import Backups
@@ -51,7 +52,7 @@ class Ending:
         witness = min(sound, key=lambda node: node in world.old())
         acks = list(self.payer.acks)
         for reason in checks.safety(await self._history(witness), acks, world.faults,
-                                    world.leaders, world.plan.confirm_results):
+                                    world.leaders, world.plan.confirm_results, world.forced):
             world.counts[f"excused by {reason}"] += 1
         world.counts["payment"] = len(acks)
         await self.backups.verify(witness)
@@ -70,67 +71,88 @@ class Ending:
             f"\n    {node}: {status.get('summary') or node.last_line}"
             for node, status in statuses.items()))
 
-    async def _look(self) -> dict[Machine, Json]:
-        """What the operator does about a cluster that is not well. Returns the nodes' statuses."""
-        world = self.world
-        if world.now() < self.help_at:
-            return {}
-        self.help_at = world.now() + 1
-        statuses = await self._statuses()
+    def _possible_voters(self) -> list[set[int]]:
+        core = {node.number for node in self.world.core}
+        return checks.voter_sets(core, {node.number for node in self.world.nodes} - core)
+
+    def _voteless(self) -> set[int]:
+        """The nodes that can only vote again as new members."""
+        return {fault.node for fault in self.world.unrepaired() if fault.lost_vote} | \
+            {node.number for node in (*self.world.rejoining, *self.world.stranded)}
+
+    def _may_proceed(self, problem: str, without: int, gone: Machine | None) -> bool:
+        """Whether the fault model allows the wait that the status reports."""
+        world, possible, voteless = self.world, self._possible_voters(), self._voteless()
+        if not gone:  # only the operator knows that the original of a copy does not run
+            return without in voteless and bool(world.rejoining)
+        if checks.may_lack_quorum(possible, voteless | {gone.number}):
+            return without in voteless | {gone.number}
+        faults = [fault for fault in world.unrepaired() if fault.node != gone.number]
+        return without == gone.number and any(
+            checks.may_wait(problem, len(voters), faults, len(world.rejoining - {gone}))
+            for voters in possible)
+
+    async def _proceed(self, statuses: dict[Machine, Json], gone: Machine | None) -> bool:
+        for node, status in statuses.items():
+            for problem in status.get("problems", ()):
+                found = re.search(r"--without (\d+)", problem["text"])
+                if found and not problem.get("over") and problem["node"] in (0, node.number) and \
+                        self._may_proceed(problem["code"], int(found[1]), gone):
+                    outcome = await node.command("proceed", "--without", found[1])
+                    self.world.note(f"proceed without n{found[1]} on {node}: {outcome}")
+                    if outcome[0] == 0:
+                        self.world.counts["proceed"] += 1
+                        return True
+        return False
+
+    async def _require_named_waits(self, statuses: dict[Machine, Json]) -> None:
+        now = self.world.unstarved_s
         self.electing_since = {
-            node: self.electing_since.get(node, world.unstarved_s)
+            node: self.electing_since.get(node, now)
             for node, status in statuses.items() if checks.is_silent(node.is_restricted, status)}
         for node, since in self.electing_since.items():
-            if world.unstarved_s - since > SILENT_S:
+            if now - since > SILENT_S:
                 raise await self._stuck("silent-wait", f"{SILENT_S} s in which {node} withheld its "
                                         "vote and named no node")
-        if any(status.get("payments_accepted") for status in statuses.values()):
-            return statuses
-        old = [node for node in world.old() if node in world.present()]
+
+    async def _help(self, gone: Machine | None) -> None:
+        """What the operator does about a cluster that does not pay."""
+        world = self.world
+        if world.now() < self.help_at:
+            return
+        statuses = await self._statuses()
+        await self._require_named_waits(statuses)
+        # Release 0.4.0 can stall after a change of members, and cannot force a vote.
+        old = [node for node in world.old() if node in world.present() and
+               (world.changes or self._voteless()) and world.unstarved_s > self.upgrade_at]
+        pause_s = OPERATOR_S
         if copies := self.operator.unconfirmed():
             self.operator.confirm_late(copies[0])
-            self.help_at = world.now() + OPERATOR_S
-        # Release 0.4.0 can withhold its vote for ever after a change of members.
-        elif world.changes and world.unstarved_s > self.upgrade_at and \
-                (silent := [node for node in old if node in self.electing_since]):
+        elif old:
             world.counts["upgrade to end a wait"] += 1
-            await world.upgrade(silent[0])
-        return statuses
+            for node in old:
+                await world.upgrade(node)
+        elif not await self._proceed(statuses, gone):
+            pause_s = 1
+        self.help_at = world.now() + pause_s
 
     async def _quorum_pays(self, gone: Machine) -> bool:
         world = self.world
         if await self.payer.pay():
             return True
-        faults = [fault for fault in world.unrepaired() if fault.node != gone.number]
-        voteless = {fault.node for fault in faults if fault.lost_vote}
-        voteless |= {node.number for node in (gone, *world.stranded, *world.rejoining)}
-        core = {node.number for node in world.core}
-        possible = checks.voter_sets(core, {node.number for node in world.nodes} - core)
-        statuses = await self._look()
-        if (statuses or not world.running()) and \
-                any(len(voters - voteless) <= len(voters) // 2 for voters in possible):
-            world.note(f"no quorum may be left without the nodes {sorted(voteless)}")
+        absent = {node.number for node in (gone, *world.stranded)}
+        if checks.may_lack_quorum(self._possible_voters(), absent):
+            world.note(f"no quorum may be left without the nodes {sorted(absent)}")
             world.counts["no quorum left"] += 1
             return True
-        for node, status in statuses.items():
-            if any(not problem.get("over") and f"--without {gone.number}" in problem["text"] and
-                   problem["node"] in (0, node.number) and
-                   checks.may_wait(problem["code"], len(voters), faults,
-                                   len(world.rejoining - {gone}))
-                   for problem in status.get("problems", ()) for voters in possible):
-                world.counts["proceed"] += 1
-                outcome = await node.command("proceed", "--without", gone.number)
-                world.note(f"proceed on {node}: {outcome}")
-                if outcome[0] == 0:
-                    self.help_at = world.now() + OPERATOR_S
-                    break
+        await self._help(gone)
         return False
 
     async def _healed(self) -> bool:
         world = self.world
         ack = await self.payer.pay()
         if not ack:
-            await self._look()
+            await self._help(None)
             return False
         while world.stranded:
             await world.replace(world.stranded.pop())

@@ -372,8 +372,8 @@ class Events:
         # On slow links, the logged change is still on its way when the fault strikes.
         if is_early := rng.random() < (0.7 if strike == self._cut_then_crash else 0.2):
             leader = world.leader()
-            world.disturb("slow", leader, 0, tuple(
-                (leader.number, node.number) for node in world.nodes if node is not leader), SLOW_MS)
+            links = ((leader.number, node.number) for node in world.nodes if node is not leader)
+            world.disturb("slow", leader, 0, tuple(links), SLOW_MS)
 
         def found() -> list[tuple[Machine, Machine, str]]:
             return [one for one in world.changes[seen:] if one[2].startswith(wanted)][count - 1:]

@@ -41,6 +41,12 @@ def _written_segment(raft: Path) -> Path | None:
     return used[-1] if used else paths[0] if paths else None
 
 
+def stored(raft: Path, ledger: Path) -> bytes:
+    """The bytes of a node's log and ledger."""
+    segments = [_segment(path)[0] for path in (*raft.glob("0*"), *raft.glob("open-*"))]
+    return b"".join(segments) + (ledger.read_bytes() if ledger.exists() else b"")
+
+
 def tear(disk: Disk, raft: Path) -> bool:
     """Adds an unacknowledged write of which only a later sector reached the disk."""
     path = _written_segment(raft)

@@ -182,8 +182,10 @@ class Operator:
         world.note(f"moved on {node}: status {status}: {output}")
         if status == 0:
             world.copies.pop(node, None)
-        elif status != TRY_AGAIN and node in world.nodes and not world.has(node, "full") and \
-                not (status == BAD_DATA and world.is_faulty(node)):
+        elif status == BAD_DATA and world.is_faulty(node):
+            if world.copies.pop(node, None) is not None:
+                world.rejoining.add(node)
+        elif status != TRY_AGAIN and node in world.nodes and not world.has(node, "full"):
             raise Failure("moved-failed", f"on {node}, with status {status}: {output}")
 
     def unconfirmed(self) -> list[Machine]:

@@ -15,8 +15,8 @@ from pathlib import Path
 from typing import TypeVar
 
 from .. import net
-from . import disk
-from .checks import Failure, Fault
+from . import disk, files
+from .checks import Failure, Fault, ForcedVote
 from .machine import BAD_DATA, Machine
 from .plan import MACHINES, Plan
 from .site import Site
@@ -57,6 +57,7 @@ class World:
         self.disturbances: list[Disturbance] = []
         self.disturbed_at: dict[int, float] = {}
         self.faults: list[Fault] = []
+        self.forced: list[ForcedVote] = []
         self.leaders: dict[int, int] = {}  # by term
         self.gone: Machine | None = None
         self.unjoined: list[Machine] = []
@@ -74,7 +75,7 @@ class World:
         self.removed: list[Machine] = []  # still run, until they learn of their removal
         self.moving: list[Machine] = []  # the operator works on their data
         self.copies: dict[Machine, bool] = {}  # without `moved`: whether its log has asked for that
-        self.rejoining: set[Machine] = set()  # copies that have given up their vote
+        self.rejoining: set[Machine] = set()  # copies that cannot keep their vote
         self.changes: list[tuple[Machine, Machine, str]] = []  # as logged: leader, subject, change
         self.site = Site(plan, scratch / "pki", programs / "payledger", self.nodes)
 
@@ -133,7 +134,8 @@ class World:
                    for fault in self.unrepaired())
 
     def abandoned(self) -> set[int]:
-        return {number for fault in self.faults for number in fault.abandoned}
+        return {number for numbers in (*(fault.abandoned for fault in self.faults),
+                                       *(one.absent for one in self.forced)) for number in numbers}
 
     def add_fault(self, node: Machine, kind: str, text: str, dropped: bytes = b"",
                   after_damage: bytes = b"") -> None:
@@ -339,6 +341,8 @@ class World:
                 fault.lost_vote |= not fault.in_ledger
             if self.copies.pop(node, None) is not None:
                 self.rejoining.add(node)
+        elif "the running nodes get their votes" in line:
+            self._vote_forced()
         elif found := re.search(r"going on without node (\d+)", line):
             self.counts["ended wait"] += 1
             absent = {number for number, at in self.disturbed_at.items()
@@ -350,6 +354,15 @@ class World:
                 if fault.dropped and int(found[1]) in absent:
                     fault.abandoned |= absent
 
+    def _vote_forced(self) -> None:
+        self.counts["forced vote"] += 1
+        kept = b""
+        for node in self.present():
+            with node.frozen():
+                kept += files.stored(node.raft, node.ledger)
+        absent = {node.number for node in self.nodes if self.has(node, "off")}
+        self.forced.append(ForcedVote(self.now(), absent, kept))
+
     def _exited(self, node: Machine, status: int) -> None:
         self.note(f"{node} exited with status {status}")
         if node.stopping and status in (0, -signal.SIGTERM):
@@ -357,7 +370,9 @@ class World:
         if status in (0, BAD_DATA) and node in self.leaving and node.is_removed:
             self.retire(node, may_run=True)
             self.switch_off(node)
-        elif status == BAD_CONFIG and "add the other nodes to cluster.conf" in node.last_line:
+        elif status in (BAD_CONFIG, BAD_DATA) and node in self.nodes and \
+                re.search("has grown. add the other", node.last_line) and \
+                node.config.read_text().count("peer =") < len(self.site.listed):
             self.counts["configuration on request"] += 1
             self.site.install(node)
         elif status == KEEPS_LOST_PAYMENTS and node.number in self.abandoned():
