@@ -13,6 +13,7 @@ from typing import IO
 
 from payledger import Client, format_amount
 
+from .ledger import report_time
 from .text import FAILED, Failure, log, masked, quoted
 from .zones import UTC, local, midnight, parse_month
 
@@ -114,4 +115,7 @@ def run(client: Client, options: Namespace) -> int:
         sys.stdout.write(document(client, options, spill))
         spill.seek(0)
         shutil.copyfileobj(spill, sys.stdout)
+    zone, (first, last) = options.tz or UTC, parse_month(options.month)
+    report_time(client, options.effective, midnight(first, zone), midnight(last, zone, 1),
+                options.account)
     return 0

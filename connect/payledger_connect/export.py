@@ -152,6 +152,15 @@ def write_hledger(client: Client, start: int, end: int, options: Namespace) -> N
     ledger.require_full_visibility(client)  # or else payments were hidden
 
 
+def report_time(client: Client, options: Namespace) -> None:
+    start, end = (None if point is None or re.fullmatch("[0-9]{1,15}", point)
+                  else ledger.moment_of(point, option, options.tz)
+                  for point, option in ((options.start, "--from"), (options.end, "--to")))
+    sys.stdout.flush()
+    ledger.report_time(client, options.effective, start, end, other="--effective"
+                       if options.format == "csv" else "hledger --date2 after --effective")
+
+
 def run(client: Client, options: Namespace) -> int:
     if options.month is not None:
         if options.start != "0" or options.end is not None:
@@ -162,6 +171,7 @@ def run(client: Client, options: Namespace) -> int:
     if options.format == "csv" and options.effective:
         days = effective_days(client, options)  # first, so that a closed period is complete
         write_csv(client, 0, ledger.now(client)[0], options, days)
+        report_time(client, options)
         return 0
     if options.effective and options.start != "0":
         raise Failure("--effective excludes --from, because opening balances count by ledger time")
@@ -177,4 +187,5 @@ def run(client: Client, options: Namespace) -> int:
         write_csv(client, start, end, options)
     else:
         write_hledger(client, start, end, options)
+    report_time(client, options)
     return 0
