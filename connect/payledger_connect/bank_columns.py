@@ -38,6 +38,11 @@ NAMES = {field: [group.split(",") for group in groups] for field, groups in {
                   "referentie,communication,concepto,causale",
                   "description,details,memo,text,buchungstext,omschrijving,libelle"),
 }.items()}
+# Words in the name of a column that shows a charge, and of one that shows the amount after it.
+FEE_WORDS = re.compile(r"\b(?:fees?|charges?|costs?|frais|[a-z]*kosten|comision(?:es)?|spesen?|"
+                       r"comm?iss?(?:ions?|ion[ei]|ao|ie)|[a-z]*(?:gebue?hr|entgelt|avgift|gebyr)"
+                       r"[a-z]*|provision|markup|interchange|tarifa|taxa|prowizja)\b")
+NET_WORDS = re.compile(r"\b(?:net|nett?o|nettobetrag|liquido)\b")
 _DATE_START = re.compile(r"\W*(?:[0-9]{1,8}\b|[0-9]{1,2}[A-Za-z]|\w{3,9} [0-9])")
 _UNIT = re.compile(r"(?<=\w) ?(?: in |\(|\[| )([A-Z]{3}|[€£$])[)\]]?$")
 
@@ -50,6 +55,11 @@ def plain(name: str) -> str:
     letters = "".join(one for one in unicodedata.normalize("NFD", name.casefold())
                       if not unicodedata.combining(one))
     return " ".join(re.findall(r"[^\W_]+", letters))
+
+
+def spaced(name: str) -> str:
+    """Like `plain`, but also separates the words of FeeAmount."""
+    return plain(re.sub("(?<=[a-z])(?=[A-Z])", " ", name))
 
 
 def assignments(option: str, values: list[str]) -> list[tuple[str, str]]:
@@ -84,16 +94,19 @@ class Columns:
             self.line, self.names = top[at][0], cells_or_none(top[at][1], self.separator)
         self.at: dict[str, int] = {}  # the column of each field but the reference
         self.references: list[int] = []
+        self.fees: list[int] = []
         self.ignored = {one for name in options.ignore for one in self.find(name)}
         try:
             self.assign(currency)
             self.filters = [self.filter(text) for text in options.where]
         except ValueError as error:
             raise ValueError(f"line {top[at][0]}: {error}") from None
-        taken = {*self.at.values(), *self.references, *self.ignored}
+        taken = {*self.at.values(), *self.references, *self.fees, *self.ignored}
         self.others = [one for one, name in enumerate(self.names)
                        if (name or options.no_header) and one not in taken]
         self.known = taken.union(self.others)
+        self.unused_fees = [at for at in self.others if FEE_WORDS.search(spaced(self.name(at)))]
+        self.nets = [at for at in range(len(self.names)) if NET_WORDS.search(spaced(self.name(at)))]
         if self.line and self.resembles_booking(top[at][1]) and "date" in self.at:
             raise ValueError(f"line {self.line} looks like a booking, and not like a header. Pass "
                              "--no-header, and give the columns by number")
@@ -134,10 +147,11 @@ class Columns:
                 + f". Choose one with --column {field}=NUMBER")
         else:
             self.at[field] = found[0]
+            self.fees += found if field == "fee" and found[0] not in self.fees else []
 
     def recognize(self, field: str) -> list[int]:
         """The free columns that have a usual name for a field."""
-        taken = {*self.at.values(), *self.references, *self.ignored}
+        taken = {*self.at.values(), *self.references, *self.fees, *self.ignored}
         for group in NAMES[field]:
             if found := [at for at, name in enumerate(self.names)
                          if at not in taken and spellings(name).intersection(group)]:

@@ -22,6 +22,11 @@ NOT_BOOKED = {"pending", "reverted", "declined", "failed", "denied", "cancelled"
               "vorgemerkt", "umsatz vorgemerkt"}
 _SUFFIX = re.compile(r"(.*[0-9]) ?(cr|dr|db|[cdsh])\.?", re.IGNORECASE)
 _LETTER = re.compile(r"[^\W\d_]")
+_NUMBER = re.compile(r"\W*(?:[^\W\d]{1,3}\W*)?[0-9][\W0-9]*(?:[^\W\d]{1,3}\W*)?")
+
+
+class Unclear(ValueError):
+    """A question about a column, which one line is enough to raise."""
 
 
 class RunningBalance:
@@ -178,6 +183,37 @@ class Reader:
             if word != "-" and self.directions.get(word) == -1:
                 self.direction_hint = columns.name(at)
 
+    def check_fees(self, cells: list[str], amount: int, fee: int) -> None:
+        """Without a balance, only an unused column can show that the account moved by another
+        amount: by its name, or because it is the amount minus another unused column."""
+        columns, numbers = self.columns, {}
+        if "balance" in columns.at or self.options.closing_balance is not None or \
+                columns.at.get("amount") in columns.nets:
+            return
+        for at in columns.others:
+            if at < len(cells) and _NUMBER.fullmatch(cells[at]):
+                with contextlib.suppress(ValueError):
+                    numbers[at] = abs(read_amount(
+                        cells[at], self.currency, self.scale, mark=self.options.decimal_mark,
+                        usual=self.usual_mark, major_units=self.options.major_units))
+        if any(numbers.get(at) == abs(amount + fee) for at in columns.nets):
+            return
+        found = [at for at in columns.unused_fees
+                 if at < len(cells) and re.search("[1-9]", cells[at])
+                 and _NUMBER.fullmatch(cells[at])]
+        found += [at for at, value in numbers.items() if value and any(
+            rest == abs(amount + fee - value) for other, rest in numbers.items() if other != at)]
+        for at in found[:1]:
+            raise Unclear(f"column {quoted(columns.name(at))} seems to have a fee of "
+                          f"{quoted(cells[at])}. If it comes on top of the amount, pass --column "
+                          f"'fee={columns.name(at)}'. Otherwise pass --ignore '{columns.name(at)}'")
+        for at in (at for at in columns.nets if at in columns.others and at < len(cells)
+                   and _NUMBER.fullmatch(cells[at])):
+            raise Unclear(f"column {quoted(columns.name(at))} has another amount, "
+                          f"{quoted(cells[at])}. If the account moved by it, pass --column "
+                          f"'amount={columns.name(at)}'. Otherwise pass --ignore "
+                          f"'{columns.name(at)}'")
+
     def may_be_cut(self, text: str, cells: list[str]) -> bool:
         """Whether a row without a newline ends in a way that it cannot show to be complete."""
         fields = {at: field for field, at in self.columns.at.items()}
@@ -201,7 +237,8 @@ class Reader:
     def bookings(self, number: int, text: str, cells: list[str]) -> list[Line]:
         """The booking of a row, and its fee. A row without a date and an amount has none."""
         columns, values = self.columns, self.columns.values(cells)
-        has_money = any(values.get(field) for field in (*MONEY, "fee"))
+        has_money = any(values.get(field) for field in (*MONEY, "fee")) or any(
+            cells[at] for at in columns.fees if at < len(cells))
         if not has_money:
             self.skipped, self.first_skipped = self.skipped + 1, self.first_skipped or number
             if self.is_remark(text, values):
@@ -224,10 +261,12 @@ class Reader:
         balance = sign * self.number("balance", values["balance"]) if values.get("balance") \
             else None
         amount = sign * self.amount(values) if has_money or balance is None else 0
-        fee = self.money_out("fee", values.get("fee", ""))
+        fee = sum(self.money_out(f"fee {at}", cells[at]) for at in columns.fees if at < len(cells))
+        fee += self.money_out("fee", columns.fixed.get("fee", ""))
+        self.check_fees(cells, amount, fee)
         self.has_negative |= amount * sign < 0
         self.balance.add(number, amount + fee, balance)
-        return [Line(number, day, fee, [])] * bool(fee) + [Line(number, day, amount, texts)]
+        return [Line(number, day, fee, [], True)] * bool(fee) + [Line(number, day, amount, texts)]
 
     def read_rows(self, add: Callable[[Line], None]) -> tuple[Line, Line] | None:
         """Passes on each booking. Returns the first and the last."""
@@ -247,7 +286,7 @@ class Reader:
                     first, last = first or line, line
             except ValueError as error:
                 errors.append(f"line {number}: {error}")
-                if len(errors) == ERRORS_MAX:
+                if len(errors) == ERRORS_MAX or isinstance(error, Unclear):
                     break
         for message in errors[:-1]:
             log(f"{self.name}: {message}")

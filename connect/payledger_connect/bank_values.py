@@ -34,6 +34,7 @@ class Line(NamedTuple):
     day: date
     amount: int
     texts: list[str]  # its references and texts, the most specific first
+    fee: bool = False  # whether it is the fee of the next line
 
 
 class Statement(NamedTuple):

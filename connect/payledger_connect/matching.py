@@ -17,7 +17,7 @@ Choice = Callable[[str, List[str]], Optional[str]]  # from an amount and texts t
 # Amounts are text, because SQLite's integers have only 64 bits. Days are ordinals. A key is a
 # reference in the form of `key_of`, and `texts` has a line's keys, one a line.
 TABLES = """
-CREATE TABLE bank (n INTEGER PRIMARY KEY, statement, source, day, amount, reference, texts);
+CREATE TABLE bank (n INTEGER PRIMARY KEY, statement, source, day, amount, reference, texts, fee);
 CREATE TABLE book (n INTEGER PRIMARY KEY, source, day, amount, reference, key);
 CREATE TABLE pairs (bank INTEGER PRIMARY KEY, book INTEGER UNIQUE, verdict);
 CREATE VIEW open_bank AS SELECT * FROM bank WHERE n NOT IN (SELECT bank FROM pairs);
@@ -107,9 +107,9 @@ class Matcher:
             texts = line.texts[:TEXTS_MAX]
             texts += [part for text in texts if "+" in text for part in _SEPA_TAG.split(text)]
             keys = "\n".join(filter(None, dict.fromkeys(map(key_of, texts))))
-            self.sql.execute("INSERT INTO bank VALUES (NULL, ?, ?, ?, ?, ?, ?)", (
+            self.sql.execute("INSERT INTO bank VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)", (
                 statement, line.number, line.day.toordinal(), str(line.amount),
-                texts[0] if texts else "", keys))
+                texts[0] if texts else "", keys, line.fee))
 
     def add_payment(self, id_: str, day: date, amount: int, reference: str) -> None:
         if amount:
@@ -189,9 +189,11 @@ class Matcher:
         for choose in (self.only_equal, self.first_equal, self.only_inside):
             self.round(choose, "matched", days)
 
-    def pair_doubtful(self, days: int) -> None:
+    def pair_differing(self, days: int) -> None:
         for choose in (self.first_equal, self.only_inside):
             self.round(choose, "amount_differs", days)
+
+    def pair_possible(self, days: int) -> None:
         self.sql.executescript(POSSIBLE.format(days))
 
     def find_rivals(self, first: date) -> None:

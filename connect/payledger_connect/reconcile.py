@@ -8,9 +8,11 @@ from datetime import date, timedelta
 from typing import Iterable
 
 from payledger import Client, LedgerError, format_amount
+from payledger.types import PaymentGetResult
 
 from . import groups, transit
 from .bank_values import read_amount, read_date
+from .ledger import report_time
 from .matching import Matcher, key_of
 from .statements import Statements
 from .text import FAILED, Failure, log, quoted, text_cell, write_row
@@ -125,6 +127,7 @@ class Reconciliation:
             "SELECT amount, 1 FROM bank WHERE day BETWEEN :first AND :last", self.bounds))
         self.bank_closing = self.closing_balance(opening, closing)
         self.ledger_opening = self.ledger_closing = 0
+        self.found: dict[str, PaymentGetResult | None] = {}  # by reference
 
     def closing_balance(self, opening: int | None, closing: int | None) -> int | None:
         """The bank's balance after the period. All sources of it must agree."""
@@ -174,16 +177,18 @@ class Reconciliation:
             - (self.known_difference or 0)
             + total(self.matcher.sql.execute(IN_TRANSIT_AT_START, self.bounds)))
 
-    def match(self) -> bool:
+    def match(self, client: Client) -> bool:
         """Returns False if a payment is in transit for too long."""
         matcher, days, bounds = self.matcher, self.options.days, self.bounds
         matcher.pair(days)
         groups.match_named(matcher)
-        matcher.pair_doubtful(days)
-        certain = range(bounds["start"], bounds["end"] + 1) if self.bank_closing is None else None
-        if count := groups.match_sums(matcher, days, certain):
+        matcher.pair_differing(days)
+        whole_days = groups.WholeDays(matcher, bounds, self.bank_closing is not None,
+                                      self.options.allow_in_transit)
+        if count := whole_days.match(lambda text: self.look_up(client, text) is not None):
             log(f"groups paired by their sum, without references: {count}. The rows of a group "
                 "have the same bank_line or payment")
+        matcher.pair_possible(days)
         in_time = transit.unpair_overdue(matcher.sql, bounds, self.money)
         matcher.find_rivals(self.first)
         difference = self.opening_difference()
@@ -219,21 +224,28 @@ class Reconciliation:
             allowed = 0
         return sum(counts.values()) == counts["matched"] + allowed
 
-    def note_misdated(self, client: Client) -> None:
-        """Names payments outside the searched days that have the reference of an unmatched line."""
-        for reference, in self.matcher.sql.execute(UNMATCHED_REFERENCES, self.bounds).fetchmany(
-                LOOKUPS_MAX):
-            if not 0 < len((key := key_of(reference)).encode()) <= REFERENCE_BYTES_MAX:
-                continue
+    def look_up(self, client: Client, reference: str) -> PaymentGetResult | None:
+        """The account's payment with this reference, on any day."""
+        key = key_of(reference)
+        if key not in self.found and len(self.found) < LOOKUPS_MAX and \
+                0 < len(key.encode()) <= REFERENCE_BYTES_MAX:
+            self.found[key] = None
             try:
                 payment = client.payment.get(reference=key)
             except LedgerError as error:
                 if error.code not in ("not_found", "invalid_params", "field_invalid"):
                     raise
-                continue
+                return None
             if payment["status"] == "posted" and any(
                     self.options.account in (leg["debit"], leg["credit"])
                     for leg in payment["legs"]):
+                self.found[key] = payment
+        return self.found.get(key)
+
+    def note_misdated(self, client: Client) -> None:
+        """Names payments outside the searched days that have the reference of an unmatched line."""
+        for reference, in self.matcher.sql.execute(UNMATCHED_REFERENCES, self.bounds):
+            if payment := self.look_up(client, reference):
                 time = payment.get("effective_at") if self.options.effective else None
                 log(f"do not book a bank_only line twice: the ledger has the reference "
                     f"{quoted(reference)}: payment {payment['id']}, dated "
@@ -292,6 +304,10 @@ def run(client: Client, options: Namespace) -> int:
                       "mirrors the bank account")
     reconciliation = Reconciliation(options, account["currency"], account["scale"])
     reconciliation.read_ledger(client, account["seq"], account["time"])
-    clean = reconciliation.match() & reconciliation.write_rows() & reconciliation.compare_balances()
+    in_time = reconciliation.match(client)
+    clean = in_time & reconciliation.write_rows() & reconciliation.compare_balances()
     reconciliation.note_misdated(client)
+    zone = options.tz or UTC
+    report_time(client, options.effective, midnight(reconciliation.first, zone),
+                midnight(reconciliation.last, zone, 1), options.account)
     return 0 if clean and reconciliation.complete else FAILED

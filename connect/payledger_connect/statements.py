@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import shutil
 import sys
 import tempfile
@@ -22,6 +23,20 @@ from .text import Failure, encoding_of, log, quoted
 STATEMENTS_MAX = 20_000
 ACCOUNTS_SHOWN_MAX = 20
 DAY = timedelta(1)
+# How the formats start that banks also offer. A SWIFT message can follow a few lines of routing.
+OTHER_FORMATS = {
+    "OFX": r"(?i)\A(?:OFXHEADER\s*:|(?:<[?!][^>]*>\s*)*(?:<\?OFX|<OFX>))",
+    "MT942": r"(?ms)^:20:.*^:34F:",
+    "MT940": r"(?ms)(?:^|\{4:|@@):20:.*:(?:25P?|28C?|60[FM]):",
+    "BAI2": r"\A01,[^,\n]*,[^,\n]*,[0-9]{6},[0-9]*,",
+    "QIF": r"(?i)\A!(?:Type:|Account\b|Option:)",
+    "CODA": r"\A00000[0-9]{9}05[ D] {7}",
+    "CFONB 120": r"\A01[0-9]{5}.{4}[0-9]{5}[A-Z]{3}[0-9].{100}(?:\n|0[47])",
+    "Norma 43": r"(?m)^11[0-9]{30}[12][0-9]{17}",
+    "JSON": r'\A(?:\[\s*)?\{\s*"',
+    "HTML": r"(?i)\A(?:<[?!][^>]*>\s*)*<(?:html|table)\b",
+    "an XML spreadsheet": r"\A(?:<[?!][^>]*>\s*)*<Workbook\b",
+}
 # The lines that an overlapping statement repeats. Equal lines within one statement all count.
 REPEATED = """
 SELECT n, statement FROM (
@@ -103,6 +118,10 @@ class Statements:
         with open(path, "rb") as file:
             head = file.read(HEAD_BYTES)
             start = head.decode(encoding_of(head), "replace").lstrip("\ufeff \t\r\n")
+            for name, pattern in OTHER_FORMATS.items():
+                if re.search(pattern, re.sub("\r\n?", "\n", start)):
+                    raise ValueError(f"the file is {name}, which this command does not read. "
+                                     "Download the statement as camt.053 or CSV")
             if not start.startswith("<"):
                 if self.options.bank_account:
                     raise ValueError("--bank-account is for camt.053. Select the rows of a CSV "

@@ -163,17 +163,18 @@ class Quick(BankCase):
     def test_the_opening_balance_shows_what_was_in_transit_before_the_file(self):
         self.books((11, -10000, "a"), (11, 700, "b"), (11, -2000, "c"), (11, -300, "d"),
                    (13, 5000, "e"))
-        for balance in (884, 984, 987, 1007, 1000, 934):  # none, a, a and d, payouts, all, e
+        for balance in (884, 1007, 1000):  # none, the payouts, or all of the 11th
             self.assertEqual(self.check(0, daily(12, balance, balance)), [])
-        self.assertIn("not yet in the ledger: 50.00 EUR 'e'", self.err)
+        for balance in (984, 987, 934):  # a, a and d, or the later e only happen to fit
+            self.check(1, daily(12, balance, balance), says=["Add the earlier statements"])
         self.check(1, daily(12, 985, 985), says=["unexplained difference: 101.00"])
-        self.check(1, daily(12, 984, 984), "--days", "1")
+        self.check(1, daily(12, 1000, 1000), "--days", "1")
         self.check(1, daily(14, 1034, 1034), "--allow-in-transit")
         self.assertEqual(self.check(0, daily(13, 934, 934), "--allow-in-transit"), ["ledger_only"])
 
     def test_one_line_matches_several_payments_if_nothing_else_fits(self):
         self.books((10, -10000, "p1"), (10, -20000, "p2"), (10, -30000, "p3"))
-        for text in ("SEPA batch", "p1 p2 p3", "p2"):
+        for text in ("SEPA batch", "p1 p2 p3"):
             self.assertEqual(
                 self.verdicts(daily(10, 1000, 400, booked(10, -600, text)), status=0),
                 [("matched", f"-{n}00.00", f"p{n}") for n in (1, 2, 3)])
@@ -181,7 +182,8 @@ class Quick(BankCase):
         self.assertEqual(self.check(1, csv((11, -600, "batch"))), ["possible"] * 3)
         self.assertNotIn("matched", self.check(1, csv((10, -600, "batch"), (11, -600, "again"))))
         self.assertNotIn("matched", self.check(1, csv((10, 0, ""), (14, -600, "too late"))))
-        self.check(0, csv((10, -300, "p1 and p2"), (10, -120, "p3"), (11, -180, "the rest")))
+        self.check(0, csv((10, -300, "p1 and p2"), (10, -120, "p3"), (11, -180, "P3 rest")))
+        self.check(1, csv((10, -300, "p1 and p2"), (10, -120, "p3"), (11, -180, "the rest")))
         self.books(*((10, -20000, f"p{n}") for n in range(4)), (20, 900, "sale"), (20, -100, "fee"))
         self.assertNotIn("matched", self.check(1, csv((10, -600, "batch"))))
         self.check(0, csv((20, 8, "settlement")))
@@ -196,6 +198,11 @@ class Quick(BankCase):
             ["matched", "matched", "bank_only", "bank_only", "ledger_only"])
         self.check(1, csv((10, -100, "p1"), (10, -500, "p1")))
         self.check(0, csv((10, -100, "p1"), (10, -500, "batch")))
+
+    def test_a_line_that_names_a_much_older_payment_matches_no_day(self):
+        self.books((3, -100, "Ann"), (20, -10000, "p1"), (20, -5000, "p2"))
+        self.check(0, csv((20, -150, "batch")))
+        self.check(1, csv((20, -150, "Ann")), says=["the ledger has the reference 'Ann'"])
 
     def test_a_large_batch_matches_the_payouts_of_its_day(self):
         self.books(*((day, -100 * n, f"p{day}-{n}") for day in (10, 11) for n in range(1, day + 5)))

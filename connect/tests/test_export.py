@@ -46,8 +46,9 @@ class EffectiveCsv(Case):
         self.assertIn("still open", warning)
         self.client.period.set(closed_before="2020-12-31T23:00:00Z")
         self.assertIn("still open", export(*december)[1])
-        self.assertEqual(export(*december, "--tz", "+01:00"),
-                         ([("early", "2020-12-01T00:00:00")], ""))
+        rows, warning = export(*december, "--tz", "+01:00")
+        self.assertEqual(rows, [("early", "2020-12-01T00:00:00")])
+        self.assertNotIn("still open", warning)
         self.assertEqual(export("--from", "2021-01-01")[0], [("today", today)])
         for wrong in (("--to", "5"), ("--from", "2021-02-30"),
                       (*december[:2], "--to", "2020-11-30")):
@@ -211,8 +212,9 @@ class Quick(ExportCase):
         self.client.period.set(closed_before="2099-07-01T00:00:00Z")
         done, root, _ = export("--effective")
         pay(self.client, "late", "bank", 7)
-        self.assertEqual((done.err, export("--effective")[1].findtext(".//{*}MsgId")),
-                         ("", root.findtext(".//{*}MsgId")))
+        self.assertNotIn("still open", done.err)
+        self.assertEqual(export("--effective")[1].findtext(".//{*}MsgId"),
+                         root.findtext(".//{*}MsgId"))
         self.client.period.set(closed_before="2099-06-01T00:00:00Z",
                                if_seq=self.client.period.get()["changed_seq"])
         for debit, credit in (("bank", "late"), ("late", "bank")):
@@ -354,3 +356,27 @@ class Full(ExportCase):
         self.assertEqual(subprocess.check_output(
             [self.folder / "bin/payledger-connect", "export", "csv", "--node", self.nodes],
             env={"PYTHONPATH": self.folder}).decode(), self.connect("export", "csv").out)
+
+
+class Times(Case):
+    def test_a_report_names_its_time_and_warns_where_the_other_differs(self):
+        self.new_ledger()
+        self.client.cluster.clock(advance_to="2100-01-15T00:00:00Z")
+        open_books(self.client)
+        pay(self.client, amount=5000)
+        self.client.cluster.clock(advance_to="2100-03-02T00:00:00Z")
+        pay(self.client, amount=2000, effective_at="2100-01-20T00:00:00Z")
+        (path := self.folder / "bank.csv").write_text("date,amount\n2100-01-15,0.00\n")
+        for command, status in ((["export", "csv"], 0), (["export", "camt053", "bank"], 0),
+                                (["export", "hledger"], 0), (["reconcile", "bank", path], 1)):
+            err = self.connect(*command, "--month", "2100-01", status=status).err
+            self.assertIn("counted by ledger time", err)
+            self.assertIn("by effective time, bank closes with 70.00 EUR, not 50.00", err)
+            if "hledger" not in command:
+                err = self.connect(*command, "--month", "2100-01", "--effective", status=status).err
+                self.assertIn("counted by effective time", err)
+                self.assertIn("by ledger time, bank closes with 50.00 EUR, not 70.00", err)
+        self.assertIn("bank opens with 70.00",
+                      self.connect("export", "csv", "--month", "2100-03").err)
+        self.assertNotIn("warning", self.connect("export", "csv", "--to", "2100-03-31").err)
+        self.assertEqual(self.connect("export", "csv").err, "")

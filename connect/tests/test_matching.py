@@ -77,8 +77,10 @@ class Quick(BankCase):
             matcher.sql.set_progress_handler(lambda: ticks.append(1), 100)
             matcher.pair(3)
             groups.match_named(matcher)
-            matcher.pair_doubtful(3)
-            groups.match_sums(matcher, 3, None)
+            matcher.pair_differing(3)
+            groups.WholeDays(matcher, {"days": 3, "start": 0, "end": 0}, True, True).match(
+                lambda _: False)
+            matcher.pair_possible(3)
             return len(ticks)
 
         self.assertLess(steps(1200), 5 * steps(300))

@@ -125,6 +125,52 @@ class Quick(BankCase):
             "date,amount,Fee,balance,x\n2100-01-13,1500.50,0.50,1500.00,Müller 1\n", "--column",
             "fee=Fee"), [("bank_only", "-0.50", ""), ("matched", "1500.50", "Müller 1")])
 
+    def test_a_fee_that_is_not_read_stops_the_command(self):
+        for names, cells, cause, *options in (
+                ("Amount,Fee,Net", "1500.50,3.20,1497.30", "--column 'fee=Fee'"),
+                ("Amount,Fee,Net", "1500.50,-3.20,1497.30", "'fee=Fee'", "--column",
+                 "amount=amount"),
+                ("Amount,Fee", "1500.50,€3.20", "'fee=Fee'", "--opening-balance", "0"),
+                ("Betrag,Gebühren (EUR)", "1500.50,3.20 EUR", "'fee=Gebühren (EUR)'"),
+                ("amount,processingFee", "-20.00,3", "'fee=processingFee'"),
+                ("Paid in,Paid out,Bank charges", ",20.00,0.30", "'fee=Bank charges'"),
+                ("Amount,Cut,Payable", "1500.50,3.20,1497.30", "'fee=Cut'"),
+                ("Amount,Cut,Total", "-20.00,0.30,-20.30", "'fee=Cut'"),
+                ("Amount,Net", "1500.50,1497.30", "'amount=Net'"),
+                ("Amount,Fee,VAT,Net", "1500.50,3.00,0.20,1497.30", "'fee=VAT'", "--column",
+                 "fee=Fee")):
+            with self.subTest(names=names):
+                content = f"date,reference,{names}\n2100-01-13,Müller 1,{cells}\n"
+                self.rejected(cause, *self.command(content, *options))
+        for names, cells, *options in (
+                ("Amount,Fee,Net", "1500.50,0.00,1500.50"),
+                ("Gross,Fee,Net", "1503.70,3.20,1500.50"),
+                ("Amount,Fee,Balance", "1500.50,3.20,1500.50"), ("Amount,Fee type", "1500.50,card"),
+                ("Amount,Fee", "1500.50,3.20", "--ignore", "fee"),
+                ("Amount,Fee", "1500.50,3.20", "--closing-balance", "1500.50"),
+                ("Amount,Fee,VAT,Net", "1503.70,3.00,0.20,1500.50", "--column", "fee=Fee",
+                 "--column", "fee=VAT")):
+            self.verdicts(f"date,reference,{names}\n2100-01-13,Müller 1,{cells}\n", *options,
+                          status=0)
+        head = "date,reference,Amount,Fee,Net\n2100-01-13,Müller 1,"
+        self.assertEqual(self.verdicts(head + "1500.50,3.20,1497.30\n", "--column", "fee=Fee"),
+                         [("bank_only", "-3.20", ""), ("matched", "1500.50", "Müller 1")])
+
+    def test_another_format_is_named(self):
+        swift = ":20:X\r\n:25:1/2\r\n:28C:1/1\r\n:60F:C000113EUR0,00\r\n:62F:C000113EUR0,00\r\n-"
+        for name, content in (
+                ("MT940", swift), ("MT940", "{1:F01BANK}{2:I940BANK}{4:\n" + swift + "}"),
+                ("MT940", "BANKNL2A\n940\nBANKNL2A\n" + swift), ("MT940", swift.encode("utf-16")),
+                ("MT942", swift.replace(":60F:C000113", ":34F:")),
+                ("BAI2", "01,BANK,US,000113,0800,1,,,2/\n02,US,BANK,1,000113,,EUR,2/\n"),
+                ("OFX", "\ufeff\nOFXHEADER:100\nDATA:OFXSGML\n\n<OFX>"), ("OFX", "<OFX></OFX>"),
+                ("OFX", '<?xml version="1.0"?>\n<?OFX OFXHEADER="200"?>\n<OFX/>'),
+                ("QIF", "!Type:Bank\nD1/13/2100\n^\n"), ("JSON", '[\n {"date": "2100-01-13"}]'),
+                ("CODA", "0000013010030005        1".ljust(128)),
+                ("HTML", "<!DOCTYPE html>\n<html><table>")):
+            with self.subTest(content=content):
+                self.rejected(f"the file is {name},", *self.command(content))
+
     def test_what_was_inferred_from_a_csv_file_is_reported(self):
         content = "Posting Date,Net,Note\n01/02/2100,1.00,é\n01/13/2100,1.00,x\n,,y\n"
         content = content.encode("cp1252")
