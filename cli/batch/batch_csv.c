@@ -5,9 +5,9 @@
 #include "cli/batch/batch_parse.h"
 
 #include "base/check.h"
+#include "base/system/zone.h"
 #include "base/text/amount.h"
 #include "base/text/date_text.h"
-#include "cli/console/zone.h"
 #include "ledger/model/reference.h"
 
 #include <stdio.h>

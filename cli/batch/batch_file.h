@@ -15,8 +15,8 @@
 #define CLIENT_BATCH_FILE_H
 
 #include "base/crypto/crypto.h"
+#include "base/system/zone.h"
 #include "base/text/amount.h"
-#include "cli/console/zone.h"
 #include "ledger/model/types.h"
 
 struct batch_item {

@@ -2,8 +2,8 @@
 #ifndef CLIENT_BOOKS_H
 #define CLIENT_BOOKS_H
 
+#include "base/system/zone.h"
 #include "cli/console/console.h"
-#include "cli/console/zone.h"
 
 /*
  * Fills console->books, once. It replaces console->params and the last reply. A release without

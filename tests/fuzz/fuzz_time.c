@@ -1,5 +1,5 @@
 /* Any bytes as a time: an accepted one survives being printed, in UTC and with an offset. */
-#include "cli/console/zone.h"
+#include "base/system/zone.h"
 
 #include "tests/support/check.h"
 

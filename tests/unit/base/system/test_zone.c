@@ -1,4 +1,4 @@
-#include "cli/console/zone.h"
+#include "base/system/zone.h"
 
 #include "tests/support/check.h"
 

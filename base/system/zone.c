@@ -1,4 +1,4 @@
-#include "cli/console/zone.h"
+#include "base/system/zone.h"
 
 #include "base/limits.h"
 #include "base/text/date_text.h"

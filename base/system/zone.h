@@ -1,8 +1,8 @@
 /*
  * Times as people type them, and time zones.
  */
-#ifndef CLIENT_ZONE_H
-#define CLIENT_ZONE_H
+#ifndef BASE_ZONE_H
+#define BASE_ZONE_H
 
 #include "base/system/clock.h"
 
