@@ -1,8 +1,9 @@
 /*
  * `payledgerd missing --compare`: the last step of a recovery. Each payment after the common seq
- * must have the status, the amounts and the effective time that it has in the old ledger.
+ * must have the status, the amounts and the accounting period that it has in the old ledger.
  */
 #include "node/tools/missing/missing_holds.h"
+#include "node/tools/missing/missing_period.h"
 
 #include <stdio.h>
 
@@ -21,8 +22,10 @@ struct comparison {
     struct buffer old_legs, new_legs; /* of one payment, as text */
     struct buffer dropped;
     struct detached detached;
+    struct periods periods;
     uint64_t compared, different;
-    bool failed; /* an error was printed */
+    uint64_t shifted; /* payments with another time in the same period */
+    bool failed;      /* an error was printed */
 };
 
 /* A recovered payment has no legs of 0. */
@@ -149,7 +152,8 @@ static void part_compare(void *data, uint64_t seq, const struct command *command
     const struct posted *posted =
         missing_table_find(&comparison->posted, sizeof(*posted), &payment->id);
     if (posted != NULL && digest_equal(&posted->legs, &digest) &&
-        posted->effective_ns == payment->effective_at_ns) {
+        periods_same(&comparison->periods, posted->effective_ns, payment->effective_at_ns)) {
+        comparison->shifted += posted->effective_ns != payment->effective_at_ns ? 1 : 0;
         return;
     }
     char time[TIME_TEXT_BYTES];
@@ -200,8 +204,8 @@ static void reserve_compare(struct comparison *comparison, const struct decision
     if (!is_open && pair.there != NULL) {
         return;
     }
-    if (has_status(&pair, "captured") || has_status(&pair, "released") ||
-        same_status(&pair, is_hold ? "held" : "raised")) {
+    if (has_status(&pair, "captured") ||
+        (!has_status(&pair, "released") && same_status(&pair, is_hold ? "held" : "raised"))) {
         (void)same_amounts(&pair, payment);
     }
 }
@@ -255,7 +259,9 @@ static void record_compare(void *data, const struct decision *decision,
     comparison->compared += payment->kind != KIND_END ? 1 : 0;
     if (decision->code != CODE_OK) {
         const struct pair pair = pair_find(comparison, decision->seq, &payment->id);
-        (void)same_status(&pair, "refused");
+        if (!has_status(&pair, "released") && !has_status(&pair, "expired")) { /* nothing moved */
+            (void)same_status(&pair, "refused");
+        }
     } else if (payment_posts(payment)) {
         posted_compare(comparison, decision, command);
     } else if (payment_reserves(payment)) {
@@ -273,6 +279,7 @@ static enum exit_status records_compare(struct comparison *comparison, uint64_t 
     static const char *const types[] = {"payment.posted", NULL};
     struct missing *missing = comparison->missing;
     comparison->failed = !missing_now(missing, &comparison->now_ns) ||
+                         !periods_read(&comparison->periods, missing) ||
                          !missing_events(missing, common, types, event_take, comparison) ||
                          !missing_table_sort(&comparison->posted, sizeof(struct posted));
     for (uint64_t seq = common + 1; seq <= last && !comparison->failed; seq++) {
@@ -285,6 +292,12 @@ static enum exit_status records_compare(struct comparison *comparison, uint64_t 
         return EXIT_AGAIN;
     }
     (void)fflush(stdout);
+    if (comparison->shifted > 0) {
+        (void)fprintf(stderr,
+                      "payledgerd: payments with another effective time in the same period, which "
+                      "need no action: %llu\n",
+                      (unsigned long long)comparison->shifted);
+    }
     (void)fprintf(stderr, "payledgerd: payments after seq %llu: %llu compared, %llu different%s\n",
                   (unsigned long long)common, (unsigned long long)comparison->compared,
                   (unsigned long long)comparison->different,

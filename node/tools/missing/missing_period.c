@@ -3,6 +3,7 @@
 #include "base/system/clock.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #define SECOND_NS INT64_C(1000000000)
 
@@ -21,7 +22,26 @@ bool periods_read(struct periods *periods, struct missing *missing)
     if (future != NULL) {
         (void)value_integer(future, &periods->future_seconds);
     }
+    char name[PATH_BYTES_MAX / 2];
+    const struct text zone = missing_text(row, "zone");
+    (void)snprintf(name, sizeof(name), "%.*s", (int)zone.size, zone.data);
+    periods->zone_unknown = zone.size > 0 && !zone_open(&periods->zone, name);
     return answer != NULL;
+}
+
+bool periods_same(const struct periods *periods, int64_t one_ns, int64_t other_ns)
+{
+    /* An unknown zone can be up to 14 hours from UTC. */
+    const int64_t margin_ns = periods->zone_unknown ? SECOND_NS * 14 * 3600 : 0;
+    const int64_t first_ns = one_ns < other_ns ? one_ns : other_ns;
+    const int64_t last_ns = one_ns < other_ns ? other_ns : one_ns;
+    char first[ZONE_TIME_BYTES];
+    char last[ZONE_TIME_BYTES];
+    zone_format(&periods->zone, first_ns - margin_ns, first);
+    zone_format(&periods->zone, last_ns + margin_ns, last);
+    return one_ns == other_ns ||
+           (memcmp(first, last, strlen("2026-12")) == 0 &&
+            (first_ns < periods->closed_before_ns) == (last_ns < periods->closed_before_ns));
 }
 
 bool periods_reject(const struct periods *periods, const struct payment *payment)
