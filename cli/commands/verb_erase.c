@@ -450,26 +450,66 @@ static void remains_print(struct console *console, const struct search *search, 
     }
 }
 
+struct remains {
+    struct console *console;
+    struct search *search;
+    uint64_t count;
+};
+
+static void linked_print(void *data, const struct value *payment)
+{
+    struct remains *remains = data;
+    struct record_found *record = &remains->search->page[0];
+    const bool is_hold = text_equal(member_text(payment, "kind"), TEXT("hold"));
+    const struct text status = is_hold ? TEXT("held") : member_text(payment, "status");
+    record->seq = member_integer(payment, "seq");
+    text_copy(record->time, sizeof(record->time), member_text(payment, "time"));
+    text_copy(record->id, sizeof(record->id), member_text(payment, "id"));
+    (void)snprintf(record->type, sizeof(record->type), "payment.%.*s", (int)status.size,
+                   status.data);
+    remains->search->count = member(payment, "metadata") != NULL ? 1 : 0;
+    remains_print(remains->console, remains->search, &remains->count);
+}
+
+static enum client_exit remains_search(struct console *console, struct search *search,
+                                       uint64_t *count)
+{
+    bool is_short = true;
+    enum client_exit end = search->related.ids.size > 0
+                               ? related_is_short(console, &search->related, &is_short)
+                               : CLIENT_DONE;
+    if (end == CLIENT_DONE && !is_short) { /* a warning is not worth a whole history */
+        struct remains remains = {console, search, 0};
+        end = related_list(console, &search->related, linked_print, &remains);
+        *count = remains.count;
+        (void)fprintf(console->errors, "note: only --related searches this account's long history "
+                                       "for refused attempts at the same order\n");
+        return end;
+    }
+    end = end == CLIENT_DONE ? search_widen(console, search) : end;
+    while (end == CLIENT_DONE && !search->end) {
+        end = page_read(console, search);
+        remains_print(console, search, count);
+    }
+    for (size_t at = 0; end == CLIENT_DONE && legless_page(search, &at);) {
+        remains_print(console, search, count);
+    }
+    return end;
+}
+
 /* Names the related records that keep their metadata. */
 static enum client_exit remains_report(struct console *console, struct search *search)
 {
     if (!can_widen(search)) {
         return CLIENT_DONE;
     }
-    enum client_exit end = search_widen(console, search);
     uint64_t count = 0;
     if (search->selected.size > 0) {
         qsort(search->selected.data, search->selected.size / sizeof(int64_t), sizeof(int64_t),
               seq_compare);
     }
     (void)fflush(console->out);
-    while (end == CLIENT_DONE && !search->end) {
-        end = page_read(console, search);
-        remains_print(console, search, &count);
-    }
-    for (size_t at = 0; end == CLIENT_DONE && legless_page(search, &at);) {
-        remains_print(console, search, &count);
-    }
+    const enum client_exit end = remains_search(console, search, &count);
     if (count > 0) {
         (void)fprintf(
             console->errors,

@@ -312,6 +312,24 @@ async def the_rest_of_an_order_is_named_and_erased_on_request(run):
 
 
 @case(60)
+async def the_rest_of_an_order_is_named_without_reading_a_long_history(run):
+    cluster, client = await books(run, nodes=1)
+    for one in (payment("bank", "shop", 9, id=uid(1), reference="order 7", hold_seconds=600),
+                {"id": uid(2), "capture": uid(1), "amount": "4", "keep": True},
+                {"id": uid(3), "refund": uid(2), "amount": "1"}, {"id": uid(5), "release": uid(1)}):
+        await client.call("payment.create", {**one, "metadata": secret(1)})
+    seqs = await readable(client)
+    await client.call("payment.batch", {"mode": "independent", "results": "refused",
+                                        "items": [payment("bank", "shop", 1) for _ in range(1100)]})
+    for at, number in ((0, 1), (2, 3)):
+        done = erase(cluster, "--payment", uid(number), "--dry-run")
+        assert sorted(remains(done)) == seqs[:at] + seqs[at + 1:], done
+        assert "only --related searches" in done.stderr and "payment.released" in done.stderr, done
+    erase(cluster, "--payment", uid(3), "--related", "--yes")
+    assert await readable(client) == []
+
+
+@case(60)
 async def the_accounts_under_an_id_are_named_and_erased_on_request(run):
     cluster, client = await books(run, nodes=1)
     for name in ("customer:7", "customer:70", "customer:7:savings"):

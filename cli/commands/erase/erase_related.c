@@ -1,5 +1,8 @@
 #include "cli/commands/erase/erase_related.h"
 
+#include "cli/commands/verbs.h"
+#include "cli/console/list.h"
+
 #include <string.h>
 
 enum {
@@ -92,6 +95,63 @@ enum client_exit related_to_payment(struct console *console, struct related *rel
         payment = reply.result;
     }
     return related->ids.failed ? console_fail(console, "out of memory") : CLIENT_DONE;
+}
+
+enum client_exit related_is_short(struct console *console, const struct related *related,
+                                  bool *is_short)
+{
+    struct reply reply;
+    struct json_writer writer = console_params(console);
+    patterns_write(&writer, "accounts", related->accounts);
+    json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
+    json_object_close(&writer);
+    const enum client_exit end = console_call(console, "event.list", &reply);
+    *is_short = end == CLIENT_DONE && member_boolean(reply.result, "end");
+    return end;
+}
+
+struct walk {
+    struct related *related; /* its ids are the queue of payments that can have followers */
+    void (*take)(void *data, const struct value *payment);
+    void *data;
+};
+
+static void follower_take(void *data, const struct value *payment)
+{
+    struct walk *walk = data;
+    if (text_equal(member_text(payment, "kind"), TEXT("capture"))) {
+        id_add(walk->related, payment);
+    }
+    walk->take(walk->data, payment);
+}
+
+enum client_exit related_list(struct console *console, struct related *related,
+                              void (*take)(void *data, const struct value *payment), void *data)
+{
+    struct walk walk = {related, take, data};
+    const size_t first = related->ids.size - sizeof(struct uuid);
+    enum client_exit end = CLIENT_DONE;
+    for (size_t at = first; at < related->ids.size && end == CLIENT_DONE;
+         at += sizeof(struct uuid)) {
+        char id[UUID_TEXT_BYTES];
+        char params[sizeof("\"original\":\"\"") + UUID_TEXT_BYTES];
+        struct reply reply;
+        uuid_format((const void *)(related->ids.data + at), id);
+        if (at == first) {
+            console_param(console, "id", text_of(id));
+            end = console_call(console, "payment.get", &reply);
+            take(data, end == CLIENT_DONE ? reply.result : NULL);
+        }
+        (void)snprintf(params, sizeof(params), "\"original\":\"%s\"", id);
+        const struct list list = {.method = "payment.list",
+                                  .rows = "payments",
+                                  .params = text_of(params),
+                                  .row = follower_take,
+                                  .data = &walk,
+                                  .is_input = true};
+        end = end == CLIENT_DONE ? list_run(console, &list) : end;
+    }
+    return related->ids.failed ? console_fail(console, "out of memory") : end;
 }
 
 bool related_takes(struct related *related, const struct value *event)

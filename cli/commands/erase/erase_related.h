@@ -28,6 +28,15 @@ void related_to_accounts(struct related *related, const char *patterns);
 enum client_exit related_to_payment(struct console *console, struct related *related,
                                     const struct value *payment);
 
+/* Whether one request can return all events of related->accounts. Prints any error. */
+enum client_exit related_is_short(struct console *console, const struct related *related,
+                                  bool *is_short);
+
+/* Passes the order's first payment and those linked to it to `take`, which must send no request.
+ * It reads no history, and therefore misses refused attempts. Prints any error. */
+enum client_exit related_list(struct console *console, struct related *related,
+                              void (*take)(void *data, const struct value *payment), void *data);
+
 /* Takes the events of related->accounts, oldest first. */
 bool related_takes(struct related *related, const struct value *event);
 
