@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "cli/console/date_options.h"
 #include "cli/console/point.h"
+#include "cli/console/time_basis.h"
 #include "ledger/model/level.h"
 
 #include <signal.h>
@@ -105,6 +106,9 @@ static enum client_exit run(const struct verb *verb, int count, char *const *arg
     end = end == CLIENT_DONE ? points_check(&console, times) : end;
     if (end == CLIENT_DONE) {
         end = verb->run(&console);
+    }
+    if (end == CLIENT_DONE && ferror(stdout) == 0) {
+        time_basis_report(&console);
     }
     console_close(&console);
     return output_end(verb, end);

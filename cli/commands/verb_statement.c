@@ -101,8 +101,9 @@ enum client_exit statement_run(struct console *console)
     end = end == CLIENT_DONE ? point_option(console, &writer, "--to", "to") : end;
     end = end == CLIENT_DONE ? books_read(console) : end;
     end = end == CLIENT_DONE ? books_zone(console, &statement.zone) : end;
-    statement.zoned =
-        args_has(&console->args, "--tz") || strcmp(books_zone_name(console), "UTC") != 0;
+    /* --tz UTC undoes the ledger's zone. Without one, it has always chosen times with an offset. */
+    statement.zoned = strcmp(books_zone_name(console), "UTC") != 0 ||
+                      (args_has(&console->args, "--tz") && console->books.settings.zone[0] == '\0');
     if (end == CLIENT_DONE) {
         const struct list list = {.method = "account.statement",
                                   .rows = "lines",

@@ -6,6 +6,7 @@ import shlex
 from chromium import page
 from client import payment
 from command_line import pay_tool
+from dev_node import JANUARY, december
 from harness import case
 from releases import FOURTH, release_build
 from restricted_users import key_of, logged_in, uid, user_params
@@ -192,7 +193,7 @@ async def the_trial_balance_adds_up_by_prefix(run):
     tool("account open later USD")
     tool("pay bank later 1.00 USD")
     done = tool(f"{report} --csv --final")
-    assert (done.stdout, done.stderr) == (DECEMBER, ""), done
+    assert done.stdout == DECEMBER and "still" not in done.stderr, done
 
     def changes(line, **options):
         return {one["account"]: int(one["change"])
@@ -285,3 +286,48 @@ async def the_new_fields_wait_for_level_4_beside_an_older_release(run):
                                ("rule.create", rule)):
             await new.refused(method, params, "not_supported_yet")
         await cluster.wait_equal()
+
+
+@case(60)
+async def a_report_names_its_time_and_warns_where_the_other_differs(run):
+    async with december(run) as node:
+        await node.pay(payment("ann", "shop", 500))
+        await node.clock("2101-02-05T00:00:00Z")
+        await node.pay(payment("ann", "shop", 200, effective_at="2100-12-15T00:00:00Z"))
+        await node.call("account.open", {"id": "shop:late", "currency": "EUR"})
+        await node.pay(payment("bank", "shop:late", 1, effective_at="2100-11-15T00:00:00Z"))
+        await node.call("period.set", {"closed_before": JANUARY})
+
+        def says(line):
+            return node.tool(*line.split()).stderr
+
+        for report in ("account get shop", "statement shop", "statement shop --csv --json",
+                       "totals --prefix shop", "account list --prefix shop --csv", "history shop",
+                       "trial-balance --prefix shop --csv --ledger-time"):
+            text = says(f"{report} --month 2100-12 --final")
+            assert "counted by ledger time" in text, text
+            assert "warning: by effective time, shop closes with 7.00 EUR, not 5.00" in text, text
+        for report in ("account get shop --effective", "statement shop --effective",
+                       "totals --prefix shop --effective", "trial-balance --prefix shop --json"):
+            text = says(f"{report} --month 2100-12")
+            assert "counted by effective time" in text, text
+            assert "warning: by ledger time, shop closes with 5.00 EUR, not 7.00" in text, text
+        assert "shop:late closes with 0.01 EUR, not 0.00" in says(
+            "totals --prefix shop: --month 2100-12")
+        assert "3 more accounts differ" in says("account list --at 2100-12-31")
+        assert "shop opens with 7.00 EUR, not 5.00" in says("statement shop --month 2101-02")
+        assert "by effective time," not in says("account list --month 2101-02")
+        assert "counted by ledger time" in says("events --month 2100-12")
+        assert says("account get shop --at 2101-02-01T00:07:00Z").count("\n") == 1
+        assert not says("account get shop") and not says("account get shop --at 6")
+
+
+@case(60)
+async def tz_utc_brings_back_the_columns_of_a_ledger_without_a_zone(run):
+    _, _, tool = await books(run)
+    lines = ["statement bank --csv", "statement bank --csv --effective --to 2025-01-31"]
+    before = [tool(line).stdout for line in lines]
+    assert tool(f"{lines[0]} --tz UTC").stdout.startswith("kind,time,")
+    tool(f"period zone {NEW_YORK}")
+    assert [tool(f"{line} --tz UTC").stdout for line in lines] == before
+    assert "time (UTC)" in before[0] and "time (UTC)" not in tool(lines[0]).stdout

@@ -102,6 +102,8 @@ WITHOUT_TEST = {
     "cli/batch/batch_dates.c": "tests/cluster/test_books.py",
     "cli/commands/report_options.c": "tests/cluster/test_books.py",
     "cli/commands/verb_trial.c": "tests/cluster/test_books.py",
+    "cli/console/time_basis.c": "tests/cluster/test_books.py",
+    "cli/batch/batch_nulls.c": "tests/cluster/test_cli_slips.py",
     "cli/console/books.c": "tests/cluster/test_books.py",
     "cli/commands/verb_period.c": "tests/cluster/test_periods.py",
     "ledger/api/sum.c": "tests/cluster/test_sums.py",
