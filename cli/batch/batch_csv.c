@@ -246,6 +246,12 @@ static enum status values_read(struct batch_parser *parser, const struct csv_row
                               parser->columns_count);
         }
     }
+    for (uint32_t i = 0; i < parser->columns_count && !empty; i++) {
+        const uint8_t column = parser->columns[i];
+        if (column >= COLUMN_VALID_UNTIL && column < COLUMN_COUNT && values[column].size == 0) {
+            batch_gap_keep(parser, batch_column_names[column]);
+        }
+    }
     return empty ? STATUS_NOT_FOUND : STATUS_OK;
 }
 

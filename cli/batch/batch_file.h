@@ -19,6 +19,8 @@
 #include "base/text/amount.h"
 #include "ledger/model/types.h"
 
+#include <stdio.h>
+
 struct batch_item {
     uint64_t line;  /* from 1 */
     bool derived;   /* its ids are derived from its content */
@@ -45,12 +47,18 @@ struct batch_example {
     char currency[CURRENCY_CODE_BYTES_MAX + 1];
 };
 
+enum { BATCH_GAPS = 10 };
+
 struct batch_file {
     struct buffer json;
     struct buffer items; /* struct batch_item */
     uint32_t items_count;
     struct batch_example example;
+    uint64_t gap_lines[BATCH_GAPS]; /* for each field of batch_nulls.c: the first line without it */
 };
+
+/* Warns about the optional fields that are null or empty in some line. */
+void batch_gaps_print(const struct batch_file *file, FILE *out);
 
 enum column {
     COLUMN_ID,

@@ -269,6 +269,7 @@ static enum status line_take(struct batch_parser *parser, const struct value *ro
     const struct value *id = value_member(root, "id");
     enum status status = id == NULL ? content_read(parser, root, &item)
                                     : batch_own_id(parser, value_text(id), &item);
+    status = status == STATUS_OK ? batch_nulls_check(parser, root) : status;
     if (status != STATUS_OK) {
         return status;
     }

@@ -62,6 +62,11 @@ enum status MUST_CHECK batch_content_end(struct batch_parser *parser, struct tex
 /* The item's JSON stands in file->json from item->offset to its end. */
 enum status MUST_CHECK batch_item_end(struct batch_parser *parser, struct batch_item *item);
 
+/* Rejects a JSON line in which a null would move more money, and notes the other nulls. */
+enum status MUST_CHECK batch_nulls_check(struct batch_parser *parser, const struct value *root);
+/* Notes that this line has no value for a field. */
+void batch_gap_keep(struct batch_parser *parser, const char *field);
+
 extern const char *const batch_column_names[COLUMN_COUNT];
 
 enum status MUST_CHECK batch_json_line(struct batch_parser *parser);

@@ -155,6 +155,9 @@ static void judge(struct batch_run *run, struct chunk *chunk, uint32_t index,
         return; /* an atomic request has all items each time */
     }
     outcome->state = (uint8_t)state_of(result);
+    outcome->ended = text_equal(member_text(result, "kind"), TEXT("hold")) &&
+                     outcome->state != BATCH_HELD && outcome->state != BATCH_PENDING;
+    (void)uuid_parse(member_text(result, "original"), &outcome->hold);
     /* Since this run began it was posted by a request of its own whose answer was lost; where none
      * was, by another run that is at work beside it. */
     const bool own = outcome->doubtful || caller_doubtful(run->console->caller);
@@ -330,6 +333,17 @@ static enum client_exit refused_settle(struct batch_run *run, uint32_t index)
     return end;
 }
 
+/* The replay of a raise says nothing about its hold. */
+static void raise_settle(struct batch_run *run, struct batch_outcome *outcome)
+{
+    struct reply reply;
+    struct json_writer writer = console_params(run->console);
+    json_field_uuid(&writer, "id", &outcome->hold);
+    json_object_close(&writer);
+    outcome->ended =
+        run_call(run, "payment.get", &reply) == CALL_DONE && state_of(reply.result) != BATCH_HELD;
+}
+
 /* Settles what a request left open; *further says that there is something to send. */
 static enum client_exit chunk_settle(struct batch_run *run, const struct chunk *chunk,
                                      bool *further)
@@ -343,6 +357,9 @@ static enum client_exit chunk_settle(struct batch_run *run, const struct chunk *
         }
         if (end == CLIENT_DONE && outcome->state == BATCH_REFUSED_OLD) {
             end = refused_settle(run, i);
+        }
+        if (end == CLIENT_DONE && outcome->state == BATCH_RAISED && outcome->before) {
+            raise_settle(run, outcome);
         }
         if (outcome->state == BATCH_MISMATCH || outcome->state == BATCH_REFUSED_OLD) {
             outcome->state = BATCH_REFUSED; /* nobody could say more */

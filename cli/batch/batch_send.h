@@ -36,10 +36,12 @@ enum batch_state {
 struct batch_outcome {
     uint8_t state;        /* enum batch_state */
     bool before;          /* posted or refused before this run */
+    bool ended;           /* a replayed hold that reserves nothing any more, or a raise of one */
     bool doubtful;        /* an earlier request with this id may have been executed */
     bool taken;           /* refused since its id is that of another payment, which may be posted */
     bool rejected;        /* by somebody's word: that is no reason which could be mended */
     bool conflicts;       /* refused since another payment has its reference */
+    struct uuid hold;     /* of a raise */
     struct batch_try try; /* whose outcome this is */
     uint32_t refused;     /* so many attempts under the item's own number were refused before */
     uint32_t followed;    /* of the first of equal items: how many dropped ones were looked at */

@@ -98,7 +98,7 @@ enum client_exit dry_run_payment(struct console *console)
             legs_print(console, result);
         }
     }
-    return end_of(result);
+    return end_of(result) == CLIENT_DONE ? replay_end(console, result) : end_of(result);
 }
 
 /* ---- files ---------------------------------------------------------------------------------- */
@@ -113,6 +113,7 @@ struct dry_batch {
     uint8_t *fates;        /* enum line_fate of each line */
     struct dry_parts parts;
     bool too_large;     /* the last part had too many legs */
+    uint64_t ended;     /* holds that were sent before */
     uint64_t forbidden; /* the first line that the user may not simulate, but might pay; or 0 */
 };
 
@@ -173,6 +174,10 @@ static void line_add(struct dry_batch *dry, uint32_t index, const struct value *
     const struct text code = member_text(member(member(result, "error"), "data"), "code");
     if (dry->forbidden == 0 && !before && text_equal(code, TEXT("not_allowed"))) {
         dry->forbidden = batch_file_item(dry->run->file, index).line;
+    }
+    if (text_equal(member_text(result, "kind"), TEXT("hold")) &&
+        hold_ended(member_text(result, "would"))) {
+        dry->ended++;
     }
     if (end != CLIENT_DONE && !text_equal(code, TEXT("batch_aborted"))) {
         char text[REFUSAL_TEXT_BYTES];
@@ -289,6 +294,7 @@ static enum client_exit verdict_print(struct dry_batch *dry)
                       counts[LINE_REFUSED]);
     }
     (void)fflush(console->out);
+    ended_holds_warn(console, dry->ended);
     if (dry->forbidden > 0) {
         (void)console_fail(console,
                            "warning: the real run can differ: this key cannot simulate line %llu, "

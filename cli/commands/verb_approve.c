@@ -42,7 +42,7 @@ const char *approvals_text(const struct value *payment, char text[APPROVALS_TEXT
 enum client_exit payment_end(struct console *console, const struct value *payment)
 {
     if (!payment_pending(payment)) {
-        return CLIENT_DONE;
+        return replay_end(console, payment);
     }
     char approvals[APPROVALS_TEXT_BYTES];
     const struct text id = member_text(payment, "id");
@@ -54,6 +54,53 @@ enum client_exit payment_end(struct console *console, const struct value *paymen
                   (int)end.size, end.data, approvals_text(payment, approvals), (int)id.size,
                   id.data);
     return CLIENT_PENDING;
+}
+
+bool hold_ended(struct text status)
+{
+    return text_equal(status, TEXT("captured")) || text_equal(status, TEXT("released")) ||
+           text_equal(status, TEXT("expired"));
+}
+
+enum client_exit replay_end(struct console *console, const struct value *result)
+{
+    const bool fails = strncmp(console->verb->name, "reserve", strlen("reserve")) == 0;
+    const struct text kind = member_text(result, "kind");
+    struct text status = member_text(result, member(result, "would") != NULL ? "would" : "status");
+    if (!member_boolean(result, "replayed") ||
+        !(text_equal(kind, TEXT("hold")) || text_equal(status, TEXT("raised")))) {
+        return CLIENT_DONE;
+    }
+    (void)fflush(console->out);
+    if (text_equal(status, TEXT("raised"))) { /* this says nothing about the hold */
+        struct reply reply;
+        enum call_end sent = CALL_REFUSED;
+        console_param(console, "id", member_text(result, "original"));
+        if (console_send(console, "payment.get", &sent, &reply) != CLIENT_DONE ||
+            sent != CALL_DONE) {
+            (void)console_fail(console, "the hold could not be read, and may have ended");
+            return fails ? CLIENT_UNKNOWN : CLIENT_DONE;
+        }
+        status = member_text(reply.result, "status");
+    }
+    if (!hold_ended(status)) {
+        return CLIENT_DONE;
+    }
+    (void)fprintf(console->errors, "%s: the hold is already %.*s, so nothing is reserved%s\n",
+                  fails ? "refused" : "warning", (int)status.size, status.data,
+                  fails ? " (hold_ended)" : "; use reserve or reserve-more, which fail then");
+    return fails ? CLIENT_REFUSED : CLIENT_DONE;
+}
+
+void ended_holds_warn(const struct console *console, uint64_t count)
+{
+    if (count > 0) {
+        (void)fprintf(console->errors,
+                      "warning: %llu of the payments that were sent before %s to a hold that has "
+                      "ended, so %s nothing\n",
+                      (unsigned long long)count, count > 1 ? "belong" : "belongs",
+                      count > 1 ? "they reserve" : "it reserves");
+    }
 }
 
 enum client_exit approve_run(struct console *console)

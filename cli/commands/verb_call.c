@@ -18,12 +18,19 @@ static enum client_exit items_end(struct console *console, const struct value *r
     const bool is_batch = rows != NULL && value_kind(rows) == VALUE_ARRAY;
     uint32_t refused = 0;
     uint32_t open = 0;
+    uint32_t ended = 0;
     for (const struct value *row = is_batch ? value_first(rows) : NULL; row != NULL;
          row = value_next(row)) {
         const struct value *error = member(row, "error");
         refused += error != NULL ? 1 : 0;
+        const struct value *item = member(row, "result");
+        ended += text_equal(member_text(item, "kind"), TEXT("hold")) &&
+                         hold_ended(member_text(item, "status"))
+                     ? 1
+                     : 0;
         open += member_boolean(member(error, "data"), "retryable") ? 1 : 0;
     }
+    ended_holds_warn(console, ended);
     if (refused == 0) {
         return CLIENT_DONE;
     }
@@ -56,7 +63,7 @@ static enum client_exit call_one(struct console *console)
         (void)console_json(console, &reply);
         end = items_end(console, reply.result);
     }
-    return end;
+    return end == CLIENT_DONE ? replay_end(console, reply.result) : end;
 }
 
 /* ---- a file of requests --------------------------------------------------------------------- */

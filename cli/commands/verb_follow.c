@@ -22,10 +22,20 @@ struct follow {
     uint64_t hold_seconds; /* of a raise; 0: the end stays */
 };
 
+/* The field of payment.create that names the original. */
+static const char *kind_of(const struct console *console)
+{
+    const char *verb = console->verb->name;
+    return strncmp(verb, "refund", strlen("refund")) == 0     ? "refund"
+           : strncmp(verb, "capture", strlen("capture")) == 0 ? "capture"
+           : strcmp(verb, "release") == 0                     ? "release"
+                                                              : "raise";
+}
+
 /* The ledger divides one amount over several legs only if they have the same payer. */
 static bool is_divisible(const struct console *console, const struct value *legs)
 {
-    bool is = strcmp(console->verb->name, "raise") != 0;
+    bool is = strcmp(kind_of(console), "raise") != 0;
     for (const struct value *leg = value_first(legs); is && leg != NULL; leg = value_next(leg)) {
         is = text_equal(member_text(leg, "debit"), member_text(value_first(legs), "debit"));
     }
@@ -66,7 +76,7 @@ static enum client_exit original_look(struct console *console, struct follow *fo
     if (!uuid_parse(member_text(reply.result, "id"), &follow->original)) {
         return console_fail(console, "the node's response has no id");
     }
-    const bool captured = strcmp(console->verb->name, "refund") == 0 &&
+    const bool captured = strcmp(kind_of(console), "refund") == 0 &&
                           !args_has(&console->args, "--all-captures") &&
                           payment_captured(reply.result);
     const struct value *legs = member(reply.result, "legs");
@@ -74,8 +84,11 @@ static enum client_exit original_look(struct console *console, struct follow *fo
     if (follow->has_money && legs_count > 1 && !is_divisible(console, legs)) {
         return console_usage(console,
                              "AMOUNT '%.80s': the payment has %u legs, each with its own amount: "
-                             "omit AMOUNT, or pass `amounts` to payment.create",
-                             follow->money.text, legs_count);
+                             "%s `amounts` to payment.create",
+                             follow->money.text, legs_count,
+                             strcmp(kind_of(console), "raise") == 0
+                                 ? "pass"
+                                 : "use refund-all or capture-all, or pass");
     }
     for (const struct value *leg = value_first(legs); leg != NULL; leg = value_next(leg)) {
         const struct text currency = member_text(leg, "currency");
@@ -107,12 +120,17 @@ static enum client_exit follow_read(struct console *console, struct follow *foll
     if (span_option(console, &follow->hold_seconds) != CLIENT_DONE) {
         return CLIENT_USAGE;
     }
-    if (strcmp(console->verb->name, "raise") == 0 && follow->hold_seconds == 0 &&
-        !follow->has_money) {
+    if (strcmp(kind_of(console), "raise") == 0 && follow->hold_seconds == 0 && !follow->has_money) {
         return console_usage(console, "give an AMOUNT to add, --for to extend the hold, or both");
     }
     if (args_has(args, "--keep") && !follow->has_money) {
         return console_usage(console, "--keep needs the AMOUNT to capture");
+    }
+    const char *verb = console->verb->name;
+    if (!follow->has_money && (strcmp(verb, "refund") == 0 || strcmp(verb, "capture") == 0)) {
+        (void)fprintf(console->errors,
+                      "warning: %s without an amount %ss everything; use %s-amount or %s-all\n",
+                      verb, verb, verb, verb);
     }
     const enum client_exit end =
         follow->has_money ? console_money(console, 1, &follow->money) : CLIENT_DONE;
@@ -123,7 +141,7 @@ static enum client_exit follow_write(struct console *console, const struct follo
 {
     struct json_writer writer = console_params(console);
     json_field_uuid(&writer, "id", &follow->id);
-    json_field_uuid(&writer, console->verb->name, &follow->original);
+    json_field_uuid(&writer, kind_of(console), &follow->original);
     if (follow->has_money) {
         json_field_u128(&writer, "amount", follow->money.minor);
     }
@@ -190,7 +208,7 @@ enum client_exit follow_run(struct console *console)
         member_boolean(reply.result, "replayed") && !caller_doubtful(console->caller);
     (void)fprintf(console->out, "%s%s (seq %lld, %.*s)\n",
                   payment_pending(reply.result) ? "pending"
-                                                : done_text(console->verb->name, only_extends),
+                                                : done_text(kind_of(console), only_extends),
                   before ? " before" : "", (long long)member_integer(reply.result, "seq"),
                   (int)time.size, time.data);
     if (text_equal(member_text(reply.result, "status"), TEXT("raised"))) {

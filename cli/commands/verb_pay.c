@@ -1,4 +1,4 @@
-/* pay FROM TO "19.99 EUR"; hold, the same with an end */
+/* pay FROM TO "19.99 EUR"; reserve, the same with an end */
 #include "base/check.h"
 #include "base/system/clock.h"
 #include "base/text/amount.h"
@@ -26,7 +26,7 @@ struct pay {
 static enum client_exit pay_read(struct console *console, struct pay *pay)
 {
     const struct args *args = &console->args;
-    pay->hold_seconds = strcmp(console->verb->name, "hold") == 0 ? HOLD_SECONDS_DEFAULT : 0;
+    pay->hold_seconds = strcmp(console->verb->name, "pay") != 0 ? HOLD_SECONDS_DEFAULT : 0;
     if (span_option(console, &pay->hold_seconds) != CLIENT_DONE) {
         return CLIENT_USAGE;
     }

@@ -131,6 +131,9 @@ static const struct option capture_options[] = {
     {"--keep", NULL, false, "keep the rest held, for later captures"},
     OPTIONS_END};
 
+static const struct option capture_all_options[] = {FOLLOW_OPTIONS, EFFECTIVE_AT_OPTIONS,
+                                                    OPTIONS_END};
+
 static const struct option raise_options[] = {
     {"--for", "SPAN", false, "hold for at least this long from now: 30s, 90m, 36h, 7d"},
     FOLLOW_OPTIONS,
@@ -257,6 +260,10 @@ static const struct option rules_options[] = {
     CONSOLE_READ_OPTIONS,
     OPTIONS_END};
 
+#define REFUND_DETAILS                                                                             \
+    "PAYMENT is an id or a reference. The money returns to the original accounts, and refunds\n"   \
+    "never exceed the original amount.\n"
+
 static const struct verb verbs[] = {
     {"pki init", "--dir DIR [--nodes N] [--host ID=NAME]...",
      "create a CA and a certificate for each node",
@@ -287,22 +294,32 @@ static const struct verb verbs[] = {
      "The id is printed before the payment is sent. To retry safely, pass that id with --id:\n"
      "the payment is executed at most once.\n",
      pay_options, 3, 4, pay_run},
-    {"refund", "PAYMENT [\"AMOUNT CURRENCY\"]", "refund all or part of a payment",
-     "PAYMENT is an id or a reference. Without an amount, everything not yet refunded is "
-     "refunded.\n"
-     "The money returns to the original accounts, and refunds never exceed the original amount.\n",
-     refund_options, 1, 3, follow_run},
-    {"hold", "FROM TO \"AMOUNT CURRENCY\" [--for SPAN]", "reserve money for a later payment",
+    {"refund-amount", "PAYMENT \"AMOUNT CURRENCY\"", "refund part of a payment", REFUND_DETAILS,
+     refund_options, 2, 3, follow_run},
+    {"refund-all", "PAYMENT", "refund all that is left of a payment", REFUND_DETAILS,
+     refund_options, 1, 1, follow_run},
+    {"reserve", "FROM TO \"AMOUNT CURRENCY\" [--for SPAN]", "hold money for a later payment",
      "The money stays in the account but cannot be spent. Capture all or part of it, or release "
      "it.\n"
-     "Otherwise it becomes available again when the hold expires.\n",
+     "Otherwise it becomes available again when the hold expires. A retry after that fails.\n",
      hold_options, 3, 4, pay_run},
-    {"capture", "HOLD [\"AMOUNT CURRENCY\"] [--keep]", "post a hold, in full or in part",
-     "Without --keep, the hold ends and the rest is released.\n", capture_options, 1, 3,
+    {"reserve-more", "HOLD [\"AMOUNT CURRENCY\"] [--for SPAN]", "add to a hold, or extend it",
+     "A hold is never shortened, and ends at most 400 days after it was made. A retry after its\n"
+     "end fails.\n",
+     raise_options, 1, 3, follow_run},
+    {"capture-amount", "HOLD \"AMOUNT CURRENCY\" [--keep]", "post part of a hold",
+     "Without --keep, the hold ends and the rest is released.\n", capture_options, 2, 3,
      follow_run},
-    {"raise", "HOLD [\"AMOUNT CURRENCY\"] [--for SPAN]", "add to a hold, or extend it",
-     "A hold is never shortened, and ends at most 400 days after it was made.\n", raise_options, 1,
-     3, follow_run},
+    {"capture-all", "HOLD", "post all that is left of a hold", "", capture_all_options, 1, 1,
+     follow_run},
+    {"refund", "PAYMENT [\"AMOUNT CURRENCY\"]", "use refund-amount or refund-all",
+     "Deprecated: without an amount, it refunds everything.\n", refund_options, 1, 3, follow_run},
+    {"hold", "FROM TO \"AMOUNT CURRENCY\" [--for SPAN]", "use reserve",
+     "Deprecated: a retry succeeds even if the hold has ended.\n", hold_options, 3, 4, pay_run},
+    {"capture", "HOLD [\"AMOUNT CURRENCY\"] [--keep]", "use capture-amount or capture-all",
+     "Deprecated: without an amount, it captures everything.\n", capture_options, 1, 3, follow_run},
+    {"raise", "HOLD [\"AMOUNT CURRENCY\"] [--for SPAN]", "use reserve-more",
+     "Deprecated: a retry succeeds even if the hold has ended.\n", raise_options, 1, 3, follow_run},
     {"release", "HOLD", "cancel a hold and free its money", "", follow_options, 1, 1, follow_run},
     {"payment get", "PAYMENT", "show a payment and its status",
      "PAYMENT is an id or a reference. Linked refunds, captures and releases are listed after the\n"

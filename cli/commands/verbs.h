@@ -71,8 +71,17 @@ enum client_exit waiting_run(struct console *console);
 enum client_exit approve_run(struct console *console);
 /* Whether a payment, as an answer shows it, waits for approval. */
 bool payment_pending(const struct value *payment);
-/* How a command ends that was to pay it: CLIENT_PENDING, after a message, where it waits. */
+/* How a command ends that was to pay it: CLIENT_PENDING, after a message, where it waits.
+ * Otherwise as replay_end. */
 enum client_exit payment_end(struct console *console, const struct value *payment);
+/* Whether a hold with this status reserves nothing any more. */
+bool hold_ended(struct text status);
+/* Takes a result of payment.create or of a simulation. If it replays a hold that has ended, or a
+ * raise of one, reserve and reserve-more fail, and other commands warn. It may replace the reply.
+ */
+enum client_exit replay_end(struct console *console, const struct value *result);
+/* Warns unless the count of a batch's holds that have ended is 0. */
+void ended_holds_warn(const struct console *console, uint64_t count);
 enum { APPROVALS_TEXT_BYTES = 256 };
 /* "big: 1 of 2 (anna)", cut off where it is longer; "" where it never waited. */
 const char *approvals_text(const struct value *payment, char text[APPROVALS_TEXT_BYTES]);

@@ -475,7 +475,7 @@ enum client_exit console_money(struct console *console, uint32_t word, struct mo
     if (money->text[0] == '-') {
         return console_usage(console,
                              "AMOUNT '%.80s': cannot be negative. To move money the other way, "
-                             "swap the accounts, or use payledger refund",
+                             "swap the accounts, or use payledger refund-amount",
                              money->text);
     }
     struct text number;
