@@ -63,6 +63,68 @@ async def an_item_with_a_null_amount_gets_a_warning(t):
 
 
 @case()
+async def a_null_that_allows_more_gets_a_warning(t):
+    """Java cannot pass null for a number, and in Go only a sweep and an update can show it."""
+    user, _ = await t.user()
+    sweep = {**t.fields(amount=90, up_to=True), "total": None}
+    hold = {**t.fields(), "hold_seconds": None}
+    for languages, field, method, fields in (
+            ("go", "total", "pay", sweep),
+            ("go", "total", "reserve", {**sweep, "hold_seconds": 9}),
+            ("go", "total", "payment.create", sweep),
+            ("go java", "total", "payment.batch", {"mode": "independent", "items": [sweep]}),
+            ("java", "hold_seconds", "payment.batch", {"mode": "independent", "items": [hold]}),
+            ("", "hold_seconds", "payment.create", hold),
+            ("java", "conditions", "pay", {**t.fields(), "conditions": None}),
+            ("", "min", "pay", t.fields(conditions=[{"account": t.bank, "min": None, "max": 9}])),
+            ("go java", "may", "user.update", {"id": user, "may": None}),
+            ("java", "until", "key.create",
+             {"user": user, "fingerprint": new_id().replace("-", "") * 2, "until": None})):
+        if not t.target.compiled or t.target.language in languages:
+            await warnings(t)
+            await (await t.client()).one(call(method, fields))
+            texts = await warnings(t)
+            assert len(texts) == 1 and field in texts[0].lower(), (method, field, texts)
+    client = await t.client()
+    await client.all([call("pay", {**sweep, "total": 30}), t.pay(),
+                      call("user.update", {"id": user, "may": []})], 1)
+    assert not await warnings(t)
+
+
+@case()
+async def a_batch_names_its_ended_holds(t):
+    client = await t.client()
+    ended, held = (call("reserve", t.fields(hold_seconds=600)) for _ in range(2))
+    release = about(ended, "release")
+    await client.all([ended, held, release], 1)
+    for results in ("all", "refused"):
+        client = await t.client()
+        await warnings(t)
+        for calls, indexes in (([held, release], []), ([held, ended, release], [1])):
+            batch = value(await client.one(call("payment.batch", {
+                "mode": "independent", "results": results,
+                "items": [one["params"] for one in calls]})))
+            assert (batch.get("ended", []), batch["posted"]) == (indexes, len(calls)), batch
+            assert len(await warnings(t)) == len(indexes)
+
+
+@case(lambda target: target.name == "python-sync")
+async def deprecations_are_marked_and_raise_no_python_warning(t):
+    assert await t.script("""
+import warnings
+warnings.simplefilter("error")
+from payledger import AsyncClient, Client, Refused, new_id
+for kind in (Client, AsyncClient):
+    print(*(name for name in dir(kind) if hasattr(getattr(kind, name), "__deprecated__")))
+with Client() as client:
+    try:
+        client.refund(id=new_id(), refund=new_id(), amount=1)
+    except Refused as error:
+        print(error.code)
+""") == "capture hold raise_ refund\n" * 2 + "payment_not_found\n"
+
+
+@case()
 async def an_omission_that_allows_more_gets_a_warning(t):
     user, _ = await t.user()
     limit = {"debit": f"{t.prefix}:unused", "currency": "EUR", "max": 5, "per": "day"}

@@ -36,6 +36,16 @@ MUTANTS = {
     "a_batch_names_its_refused_and_pending_items": [
         ("a batch is tallied", "node-http | wrappers.js | !batch.results | true",
          'python | _wrappers.py | "results" in batch | False')],
+    "a_null_that_allows_more_gets_a_warning": [
+        ("a null gets a warning", "node-http | wrappers.js | name in one | false",
+         "python | _wrappers.py | one.get(name, 0) is None | False")],
+    "a_batch_names_its_ended_holds": [
+        ("an ended hold is named", "node-http | wrappers.js | ENDED.includes | [].includes",
+         "python | _wrappers.py | in ENDED: | in ():"),
+        ("holds get full results", "node-http | wrappers.js | results: 'all' | ",
+         'python | _wrappers.py | "results": "all" | ')],
+    "deprecations_are_marked_and_raise_no_python_warning": [
+        ("deprecations are marked", 'python-sync | _deprecated.py | "__deprecated__" | "old"')],
     "a_client_with_its_own_key_uses_no_other": [
         ("an empty key is rejected", "node-http | client.js | key.trim() === '' | false",
          "python | _settings.py | not key.strip() | False")],

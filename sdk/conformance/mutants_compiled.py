@@ -28,6 +28,15 @@ MUTANTS = {
     "a_batch_names_its_refused_and_pending_items": [
         ("a batch is tallied", "go-http | wrappers.go | i < len(batch.Results) | false",
          "java-http | Client.java | mode == Mode.TALLIED | false")],
+    "a_null_that_allows_more_gets_a_warning": [
+        ("a null gets a warning", "go-http | wrappers.go | && !all | && false",
+         "java-http | Wrappers.java | if (found) { | if (false) {"),
+        ("an empty update gets a warning", "go-http | wrappers.go | p.Rate == nil | false")],
+    "a_batch_names_its_ended_holds": [
+        ("an ended hold is named", "go-http | wrappers.go | == KindHold | == KindRaise",
+         "java-http | Client.java | !batch.ended().isEmpty() | false"),
+        ("holds get full results", 'go-http | wrappers.go | Results = "all" | Results = "refused"',
+         'java-http | Wrappers.java | "results", "all" | "results", "refused"')],
     "a_client_with_its_own_key_uses_no_other": [
         ("an empty key is rejected", 'go-http | client.go | TrimSpace(key) | TrimSpace("x")',
          "java-http | Client.java | !key.isBlank() | true")],

@@ -5,9 +5,9 @@ import re
 import sys
 from typing import Iterable, Iterator
 
-from .schema import (CONTINUED, METHODS, NOTICE, READS, TOP, VERSION, WRAPPERS, Schema,
-                     amount_names, deprecation, fill, groups, is_named, lower_camel, members,
-                     named_schemas, parameters, pascal, resolve, row)
+from .schema import (CONTINUED, METHODS, NOTICE, NULL_EFFECTS, READS, TOP, VERSION, WRAPPERS,
+                     Schema, amount_names, deprecation, fill, groups, is_named, lower_camel,
+                     members, named_schemas, parameters, pascal, resolve, row)
 
 # The client's function for each method that needs more than `call`.
 THROUGH = {"payment.batch": "tallied", **dict.fromkeys(CONTINUED, "finish")}
@@ -117,6 +117,10 @@ def tables(python: bool) -> Iterator[str]:
     for name, values in (("AMOUNT_NAMES", amount_names()), ("READS", READS)):
         yield (f"{name} = frozenset([\n" if python else f"export const {name} = new Set([\n")
         yield fill(", ".join(map(repr, values)), "    " if python else "  ", "") + "])\n"
+    yield "NULL_EFFECTS = " if python else \
+        "export const NULL_EFFECTS: Record<string, Record<string, string> | undefined> = "
+    text = json.dumps(NULL_EFFECTS, indent=4 if python else 2)
+    yield (text if python else text.replace('"', "'")) + "\n"
     if not python:
         yield ("export const WRAPPERS: Record<string, "
                "{ posts: boolean, required: string[], allowed: string[] }> = {\n")
@@ -184,14 +188,18 @@ def python_method(name: str, asynchronous: bool) -> Iterator[str]:
         through = "_" + THROUGH.get(name, "call")
         call = f'self._client.{through}("{name}", fields, timeout)' if method else \
             f'self._pay("{name}", fields, timeout, {WRAPPERS[name][2]})'
+    if why := deprecation(name, str):
+        yield f'\n    @deprecated(\n        "{why}")'
     yield "\n    @takes_metadata" * ("metadata" in parameters(name)["properties"])
     yield f"\n    def {name.split('.')[-1]}{'_' * keyword.iskeyword(name)}(\n        self, *,\n"
-    for argument, _, member, required, _ in fields:
+    for argument, field, member, required, _ in fields:
         kind = spell(member, True, True, "t.").removesuffix(" | None")
-        yield python_line(f"{argument}: {kind}{' | None = None' * (not required)},", " " * 8)
+        watched = field in NULL_EFFECTS.get(name if method else "payment.create", ())
+        default = "" if required else " | None = " + ("OMITTED" if watched else "None")
+        yield python_line(f"{argument}: {kind}{default},", " " * 8)
     yield f"        timeout: float | None = None,\n    ) -> {returns}:\n"
     yield fill(f'"""{method.get("summary") or WRAPPERS[name][3]}.', " " * 8, "")
-    if why := deprecation(name, str):
+    if why:
         yield "\n" + fill(f"Deprecated: {why}", " " * 8, "")
     yield "\n        Args:\n" if fields else ""
     yield from (fill(f"{one[0]}: {one[4]}", " " * 12) for one in fields)
@@ -205,7 +213,8 @@ def python_method(name: str, asynchronous: bool) -> Iterator[str]:
 def python_api(asynchronous: bool) -> Iterator[str]:
     kind = "Async" * asynchronous
     yield PYTHON_HEAD.format(f"Any, {'Coroutine, ' * asynchronous}Literal, Mapping, Sequence")
-    yield (f"\nfrom . import types as t\nfrom ._json import Fields, present, takes_metadata\n"
+    yield ("\nfrom . import types as t\nfrom ._deprecated import deprecated\n"
+           "from ._json import OMITTED, Fields, present, takes_metadata\n"
            f"from ._listing import {kind}Listing\n")
     for group, names in groups().items():
         yield (f"\n\nclass {pascal(group)}Methods:\n"

@@ -25,7 +25,8 @@ TRAITS = {"id": "p.ID", "legs": "make([]struct{}, len(p.Legs))", "refund": "p.Re
 SCANNED = {"string": "text", "int64": "integer", "bool": "flag", "*Amount": "amount",
            "time.Time": "time"}
 # The functions of wrappers.go that check or complete a result. %s is the call.
-CHECKS = {"reserve": "held(%s)", "hold": "c.warnUnlessHeld(%s)", "payment.batch": "tallied(%s)"}
+CHECKS = {"reserve": "held(%s)", "hold": "c.warnUnlessHeld(%s)",
+          "payment.batch": "s.client.tallied(%s)"}
 # In these methods, the zero value of a forgotten field selects a drastic action.
 ZERO_TRAPS = {
     "currency.create": "A forgotten Scale creates a currency without decimals. Use Define.",
@@ -110,8 +111,9 @@ def struct(name: str, summary: str, schema: Schema, more: str = "") -> Iterator[
             shadows.append((exported(field), "any", tag))
             values.append(f"unlessZero(p.{exported(field)})")
         rows.append((exported(field), kind, tag))
-    if name in ("BatchItem", "SimulatedItem", "PaymentCreateParams"):  # they stay convertible
-        more += "\n\twhole bool // the amount is missing on purpose\n"
+    if is_given(schema) and "total" in schema["properties"]:
+        more = comment("All: a missing Total or amount is meant, and gets no warning. It is "
+                       "not sent", "\t") + '\tAll bool `json:"-"`\n' + more
     yield aligned(rows) + more + "}\n"
     if shadows:
         needs_amount = name in (f"{pascal(method)}Params" for method in NEEDS_AMOUNT)
@@ -174,7 +176,7 @@ def types() -> Iterator[str]:
     for method, (name, schema) in parameter_types().items():
         about = f"{method}. {METHODS[method]['summary']}" if method in METHODS else \
             f"Client.{pascal(method)}"
-        more = f"\n\tnot{name}\n" if foreign_fields(method) else outage * (method == "follow")
+        more = f"\n\tNot{name}\n" if foreign_fields(method) else outage * (method == "follow")
         yield from struct(exported(name), f"has the parameters of {about}", schema, more)
     yield from guards()
     yield from items()
@@ -186,8 +188,9 @@ def guards() -> Iterator[str]:
     """These are fields, because an UnmarshalJSON would take over any struct that embeds it."""
     for method, (name, _) in parameter_types().items():
         if fields := foreign_fields(method):
-            yield (f"\n// not{name} makes json.Unmarshal reject another kind of payment.\n"
-                   f"type not{name} struct {{\n")
+            yield (f"\n// Not{name} makes json.Unmarshal reject another kind of payment.\n"
+                   f"// It is exported only so that go-cmp can compare parameters.\n"
+                   f"type Not{name} struct {{\n")
             yield aligned([(f"Foreign{exported(one)}", f"foreign{exported(one)}",
                             f'`json:"{one},omitempty"`') for one in fields]) + "}\n"
     for field in DECISIVE:
@@ -210,10 +213,12 @@ def items() -> Iterator[str]:
             elif field == "amount" and method in NEEDS_AMOUNT:
                 value = "neverAll(p.Amount, p.Amounts)"
             elif field == "id" and foreign_fields(method):
-                value = f"unlessForeign(p.ID, p.not{name})"
+                value = f"unlessForeign(p.ID, p.Not{name})"
             values.append((f"{exported(field)}:", f"{value},"))
         if method in ("refund_all", "capture_all"):
-            values.append(("whole:", "true,"))
+            values.append(("All:", "true,"))
+        elif "total" in schema["properties"]:
+            values.append(("All:", "p.All,"))
         yield ("\n// BatchItem returns the payment as an item for Payment.Batch.\n"
                f"func (p {name}) BatchItem() BatchItem {{\n\treturn BatchItem{{\n"
                + aligned(values, "\t\t") + "\t}\n}\n"
@@ -259,7 +264,10 @@ def method(name: str) -> Iterator[str]:
     result, rows = f"{group}{verb}Result", METHODS[name].get("x-rows")
     given = f", params {group}{verb}Params" * (name in parameter_types())
     arguments = f'ctx, s.client, "{name}", {"params" if given else "nil"}'
+    arguments += ".withStatuses()" * (name == "payment.batch")
     call = CHECKS.get(name, "%s") % f"invoke[{result}]({arguments})"
+    if name == "user.update":
+        call = "s.update(ctx, params)"
     returns, body = f"(*{result}, error)", f"\treturn {call}\n"
     if rows:
         item = spell(row(name))

@@ -3,8 +3,9 @@ import html
 import re
 from typing import Iterable, Iterator
 
-from .schema import (CONTINUED, METHODS, NOTICE, READS, SCHEMAS, TOP, VERSION, WRAPPERS, Schema,
-                     deprecation, fill, groups, lower_camel, members, named_schemas, pascal, row)
+from .schema import (CONTINUED, METHODS, NOTICE, NULL_EFFECTS, READS, SCHEMAS, TOP, VERSION,
+                     WRAPPERS, Schema, deprecation, fill, groups, lower_camel, members,
+                     named_schemas, pascal, row)
 from .typed import (CHOICES, ENUMS, EVENTS, choices, classify, describe, foreign_fields, is_given,
                     is_nullable, parameter_types, summarize)
 
@@ -20,8 +21,27 @@ IMPORTS = [f"{package}.{name}" for package, names in {
     "com.fasterxml.jackson.annotation": "JsonCreator JsonIgnore JsonInclude JsonProperty",
     "com.fasterxml.jackson.databind": "JsonNode node.ObjectNode",
     "java": "math.BigInteger time.Instant", "payledger": "Overdraft Params",
-    "java.util": "List Map Set UUID concurrent.CompletableFuture function.Function",
+    "java.util": "ArrayList List Map Set UUID concurrent.CompletableFuture function.Function",
 }.items() for name in names.split()]
+
+
+# A further component would break the programs that construct this record.
+ENDED_METHOD = """
+  /** Returns the indexes of the resent holds that have ended and reserve nothing. */
+  @JsonProperty(value = "ended", access = JsonProperty.Access.READ_ONLY)
+  @JsonInclude(JsonInclude.Include.NON_EMPTY)
+  public List<Long> ended() {
+    List<Long> found = new ArrayList<>();
+    for (int i = 0; results != null && i < results.size(); i++) {
+      BatchResult item = results.get(i).result();
+      if (item != null && PaymentKind.HOLD.equals(item.kind())
+          && !List.of(PaymentStatus.HELD, PaymentStatus.PENDING).contains(item.status())) {
+        found.add((long) i);
+      }
+    }
+    return found;
+  }
+"""
 
 
 def camel(name: str) -> str:
@@ -67,7 +87,8 @@ def record(name: str, summary: str, schema: Schema) -> Iterator[str]:
         f"param {camel(field)} {describe(member)}" for field, member, _, text in members(schema)
         if text])
     parent = " implements Event" * (name in EVENTS)
-    yield f"public record {name}({','.join(components)}){parent} {{}}\n"
+    body = ENDED_METHOD if name == "PaymentBatchResult" else ""
+    yield f"public record {name}({','.join(components)}){parent} {{{body}}}\n"
 
 
 def setters(name: str, field: str, member: Schema) -> Iterator[str]:
@@ -175,6 +196,10 @@ def api() -> Iterator[str]:
     yield "/** The methods of the protocol. {@link Client} implements them. */\n"
     yield "public abstract class Api {\n"
     yield fill(f"static final Set<String> READS = Set.of({', '.join(map(quoted, READS))});", "  ")
+    yield "  static final Map<String, Map<String, String>> NULL_EFFECTS = Map.of("
+    yield ",".join(f'\n      "{method}", Map.of(' + ",".join(
+        f'\n          "{field}", "{effect}"' for field, effect in effects.items()) + ")"
+        for method, effects in NULL_EFFECTS.items()) + ");\n"
     yield "  static final Map<String, Class<? extends Event>> EVENTS = Map.ofEntries("
     yield ",".join(f'\n      Map.entry("{value}", {name}.class)' for name in EVENTS
                    for value in SCHEMAS[name]["properties"]["type"]["enum"]) + ");\n"
@@ -259,7 +284,7 @@ def source(package: str, parts: Iterable[str], imports: list[str]) -> str:
 
 def outputs() -> dict[str, str]:
     model = {name: constants(name) for name in [*ENUMS, *CHOICES]} | {"Event": event()}
-    for name, schema in named_schemas().items():
+    for name, schema in named_schemas(ended=False).items():
         if "properties" in schema:
             about = (name, summarize(name), schema)
             model[name] = fluent(*about) if is_given(schema) else record(*about)

@@ -53,8 +53,27 @@ DEPRECATED = {
     "hold": ("A retry succeeds even if the hold has ended", "reserve"),
     "raise": ("A retry succeeds even if the hold has ended", "reserve_more"),
 }
+# A null in these fields counts as an omission, which moves more money or leaves more rights.
+NULL_EFFECTS = {
+    "payment.create": {
+        "total": "each leg of a sweep takes up to its amount",
+        "hold_seconds": "no hold is made or extended",
+        "up_to": "the amount is not limited to the balance",
+        "conditions": "no condition is tested",
+        "valid_until": "the payment has no deadline"},
+    "account.update": dict.fromkeys(("state", "overdraft", "tier"), "it stays as it is"),
+    "user.create": {"accounts": "the user gets the accounts under its id",
+                    "rate": "the user has no rate limit"},
+    "user.update": dict.fromkeys(("role", "accounts", "frozen", "rate", "may"),
+                                 "it stays as it is"),
+    "key.create": {"until": "the key never expires"},
+    "mandate.create": {"until": "the mandate never expires"},
+    "period.set": dict.fromkeys(("closed_before", "window_seconds", "future_seconds"),
+                                "it stays as it is"),
+}
 # These methods return only a cursor until they have the whole result. The libraries follow it.
 CONTINUED = {"account.sum"}
+ENDED = "indexes of the resent holds that have ended and reserve nothing, if any"
 
 
 def pascal(name: str) -> str:
@@ -106,12 +125,15 @@ def members(schema: Schema) -> Iterator[tuple[str, Schema, bool, str]]:
         yield name, member, typed or name in schema.get("required", []), text
 
 
-def named_schemas() -> dict[str, Schema]:
+def named_schemas(ended: bool = True) -> dict[str, Schema]:
     results = {pascal(name) + "Result": resolve(method["result"]["schema"])
                for name, method in METHODS.items()}
     # The libraries fill in these members of a batch's result, whichever results were asked for.
     results["PaymentBatchResult"] = json.loads(
         json.dumps(results["PaymentBatchResult"]).replace("with results=refused: ", ""))
+    if ended:
+        batch = results["PaymentBatchResult"]["properties"]
+        batch["ended"] = {**batch["pending"], "description": ENDED}
     return {name: one for name, one in SCHEMAS.items() if is_named(one)} | results
 
 

@@ -297,7 +297,7 @@ func (s PaymentService) Approve(ctx context.Context, params PaymentApproveParams
 
 // Batch calls payment.batch. Posts many payments in one request.
 func (s PaymentService) Batch(ctx context.Context, params PaymentBatchParams) (*PaymentBatchResult, error) {
-	return tallied(invoke[PaymentBatchResult](ctx, s.client, "payment.batch", params))
+	return s.client.tallied(invoke[PaymentBatchResult](ctx, s.client, "payment.batch", params.withStatuses()))
 }
 
 // Create calls payment.create. Posts a payment: all its legs or none.
@@ -386,5 +386,5 @@ func (s UserService) List(ctx context.Context, params UserListParams) *List[User
 
 // Update calls user.update. Changes a user's permissions or frozen state; safe to retry.
 func (s UserService) Update(ctx context.Context, params UserUpdateParams) (*UserUpdateResult, error) {
-	return invoke[UserUpdateResult](ctx, s.client, "user.update", params)
+	return s.update(ctx, params)
 }

@@ -6,6 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"net/http"
 	"runtime"
 	"strings"
@@ -96,6 +99,46 @@ func TestAnItemKeepsTheChecksOfItsParameters(t *testing.T) {
 	prints(t, "[]", warnings)
 	prints(t, "1", refund(payledger.BatchItem{ID: payledger.NewID()}))
 	prints(t, "1", len(warnings))
+}
+
+// go-cmp panics on an unexported field.
+func TestParametersAndResultsHaveOnlyExportedFields(t *testing.T) {
+	var hidden []string
+	ast.Inspect(must(parser.ParseFile(token.NewFileSet(), "types_gen.go", nil, 0)), func(node ast.Node) bool {
+		if field, ok := node.(*ast.Field); ok {
+			name, _ := field.Type.(*ast.Ident)
+			if len(field.Names) > 0 {
+				name = field.Names[0]
+			}
+			if !name.IsExported() {
+				hidden = append(hidden, name.Name)
+			}
+		}
+		_, isFunction := node.(*ast.FuncDecl)
+		return !isFunction
+	})
+	prints(t, "[]", hidden)
+}
+
+func TestANilThatKeepsRightsOrMovesMoreGetsAWarning(t *testing.T) {
+	var warnings []string
+	client := must(payledger.New(payledger.Config{Nodes: []string{start(t).URL},
+		OnWarning: func(text string) { warnings = append(warnings, strings.Fields(text)[0]) }}))
+	defer client.Close()
+	_, fingerprint := payledger.NewKey()
+	must(client.User.Create(ctx, payledger.UserCreateParams{ID: "app", Fingerprint: fingerprint,
+		Role: payledger.UserRolePay, May: []string{payledger.UserPermissionForce}}))
+	sweep := payment()
+	sweep.UpTo, sweep.All = true, true
+	_, _ = client.Pay(ctx, sweep)
+	must(client.Payment.Batch(ctx, payledger.PaymentBatchParams{Mode: payledger.BatchModeIndependent,
+		Items: []payledger.BatchItem{sweep.BatchItem()}}))
+	must(client.User.Update(ctx, payledger.UserUpdateParams{ID: "app", Rate: payledger.Ptr[int64](50)}))
+	prints(t, "[]", warnings)
+	must(client.User.Update(ctx, payledger.UserUpdateParams{ID: "app", Role: payledger.UserRolePay}))
+	_, _ = client.Account.Update(ctx, payledger.AccountUpdateParams{ID: "shop"})
+	_, _ = client.Period.Set(ctx, payledger.PeriodSetParams{})
+	prints(t, "[May account.update period.set]", warnings)
 }
 
 func TestAmountsWorkWithFmtAndSQL(t *testing.T) {

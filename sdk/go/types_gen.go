@@ -496,8 +496,8 @@ type BatchItem struct {
 	Raise string `json:"raise,omitempty"`
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
-
-	whole bool // the amount is missing on purpose
+	// All: a missing Total or amount is meant, and gets no warning. It is not sent
+	All bool `json:"-"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -1113,8 +1113,8 @@ type SimulatedItem struct {
 	Raise string `json:"raise,omitempty"`
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
-
-	whole bool // the amount is missing on purpose
+	// All: a missing Total or amount is meant, and gets no warning. It is not sent
+	All bool `json:"-"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -1928,6 +1928,8 @@ type PaymentBatchResult struct {
 	Term int64 `json:"term,omitempty"`
 	// Time: ledger time
 	Time *time.Time `json:"time,omitempty"`
+	// Ended: indexes of the resent holds that have ended and reserve nothing, if any
+	Ended []int64 `json:"ended,omitempty"`
 }
 
 // PaymentSimulateResult is the result of payment.simulate. Shows what payments would do, and changes
@@ -2333,8 +2335,8 @@ type PaymentCreateParams struct {
 	Raise string `json:"raise,omitempty"`
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
-
-	whole bool // the amount is missing on purpose
+	// All: a missing Total or amount is meant, and gets no warning. It is not sent
+	All bool `json:"-"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3121,8 +3123,10 @@ type PayParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+	// All: a missing Total or amount is meant, and gets no warning. It is not sent
+	All bool `json:"-"`
 
-	notPayParams
+	NotPayParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3165,7 +3169,7 @@ type RefundParams struct {
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
 
-	notRefundParams
+	NotRefundParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3214,8 +3218,10 @@ type HoldParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+	// All: a missing Total or amount is meant, and gets no warning. It is not sent
+	All bool `json:"-"`
 
-	notHoldParams
+	NotHoldParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3256,7 +3262,7 @@ type CaptureParams struct {
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
 
-	notCaptureParams
+	NotCaptureParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3296,7 +3302,7 @@ type RaiseParams struct {
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
 
-	notRaiseParams
+	NotRaiseParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3345,8 +3351,10 @@ type ReserveParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+	// All: a missing Total or amount is meant, and gets no warning. It is not sent
+	All bool `json:"-"`
 
-	notReserveParams
+	NotReserveParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3387,7 +3395,7 @@ type ReserveMoreParams struct {
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
 
-	notReserveMoreParams
+	NotReserveMoreParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3427,7 +3435,7 @@ type CaptureAmountParams struct {
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
 
-	notCaptureAmountParams
+	NotCaptureAmountParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3462,7 +3470,7 @@ type CaptureAllParams struct {
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
 
-	notCaptureAllParams
+	NotCaptureAllParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3503,7 +3511,7 @@ type RefundAmountParams struct {
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
 
-	notRefundAmountParams
+	NotRefundAmountParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3542,7 +3550,7 @@ type RefundAllParams struct {
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
 
-	notRefundAllParams
+	NotRefundAllParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3575,7 +3583,7 @@ type ReleaseParams struct {
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
 
-	notReleaseParams
+	NotReleaseParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3625,8 +3633,9 @@ func (p FollowParams) wire() any {
 	}{plain(p), unlessZero(p.Accounts), unlessZero(p.Types)}
 }
 
-// notPayParams makes json.Unmarshal reject another kind of payment.
-type notPayParams struct {
+// NotPayParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotPayParams struct {
 	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
 	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
 	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
@@ -3636,8 +3645,9 @@ type notPayParams struct {
 	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
 }
 
-// notRefundParams makes json.Unmarshal reject another kind of payment.
-type notRefundParams struct {
+// NotRefundParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotRefundParams struct {
 	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
 	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
@@ -3645,8 +3655,9 @@ type notRefundParams struct {
 	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
 }
 
-// notHoldParams makes json.Unmarshal reject another kind of payment.
-type notHoldParams struct {
+// NotHoldParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotHoldParams struct {
 	ForeignRefund  foreignRefund  `json:"refund,omitempty"`
 	ForeignCapture foreignCapture `json:"capture,omitempty"`
 	ForeignRelease foreignRelease `json:"release,omitempty"`
@@ -3655,24 +3666,27 @@ type notHoldParams struct {
 	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
 }
 
-// notCaptureParams makes json.Unmarshal reject another kind of payment.
-type notCaptureParams struct {
+// NotCaptureParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotCaptureParams struct {
 	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
 	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
 	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
 }
 
-// notRaiseParams makes json.Unmarshal reject another kind of payment.
-type notRaiseParams struct {
+// NotRaiseParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotRaiseParams struct {
 	ForeignRefund  foreignRefund  `json:"refund,omitempty"`
 	ForeignCapture foreignCapture `json:"capture,omitempty"`
 	ForeignRelease foreignRelease `json:"release,omitempty"`
 	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
 }
 
-// notReserveParams makes json.Unmarshal reject another kind of payment.
-type notReserveParams struct {
+// NotReserveParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotReserveParams struct {
 	ForeignRefund  foreignRefund  `json:"refund,omitempty"`
 	ForeignCapture foreignCapture `json:"capture,omitempty"`
 	ForeignRelease foreignRelease `json:"release,omitempty"`
@@ -3681,24 +3695,27 @@ type notReserveParams struct {
 	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
 }
 
-// notReserveMoreParams makes json.Unmarshal reject another kind of payment.
-type notReserveMoreParams struct {
+// NotReserveMoreParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotReserveMoreParams struct {
 	ForeignRefund  foreignRefund  `json:"refund,omitempty"`
 	ForeignCapture foreignCapture `json:"capture,omitempty"`
 	ForeignRelease foreignRelease `json:"release,omitempty"`
 	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
 }
 
-// notCaptureAmountParams makes json.Unmarshal reject another kind of payment.
-type notCaptureAmountParams struct {
+// NotCaptureAmountParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotCaptureAmountParams struct {
 	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
 	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
 	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
 }
 
-// notCaptureAllParams makes json.Unmarshal reject another kind of payment.
-type notCaptureAllParams struct {
+// NotCaptureAllParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotCaptureAllParams struct {
 	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
 	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
@@ -3708,8 +3725,9 @@ type notCaptureAllParams struct {
 	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
 }
 
-// notRefundAmountParams makes json.Unmarshal reject another kind of payment.
-type notRefundAmountParams struct {
+// NotRefundAmountParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotRefundAmountParams struct {
 	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
 	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
@@ -3717,8 +3735,9 @@ type notRefundAmountParams struct {
 	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
 }
 
-// notRefundAllParams makes json.Unmarshal reject another kind of payment.
-type notRefundAllParams struct {
+// NotRefundAllParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotRefundAllParams struct {
 	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
 	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
@@ -3728,8 +3747,9 @@ type notRefundAllParams struct {
 	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
 }
 
-// notReleaseParams makes json.Unmarshal reject another kind of payment.
-type notReleaseParams struct {
+// NotReleaseParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotReleaseParams struct {
 	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
 	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
 	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
@@ -3812,6 +3832,7 @@ func (p PaymentCreateParams) BatchItem() BatchItem {
 		Keep:        p.Keep,
 		Raise:       p.Raise,
 		AllCaptures: p.AllCaptures,
+		All:         p.All,
 	}
 }
 
@@ -3823,7 +3844,7 @@ func (p PaymentCreateParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p PayParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          unlessForeign(p.ID, p.notPayParams),
+		ID:          unlessForeign(p.ID, p.NotPayParams),
 		Debit:       p.Debit,
 		Credit:      p.Credit,
 		Amount:      p.Amount,
@@ -3836,6 +3857,7 @@ func (p PayParams) BatchItem() BatchItem {
 		Metadata:    p.Metadata,
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
+		All:         p.All,
 	}
 }
 
@@ -3847,7 +3869,7 @@ func (p PayParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p HoldParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          unlessForeign(p.ID, p.notHoldParams),
+		ID:          unlessForeign(p.ID, p.NotHoldParams),
 		HoldSeconds: &p.HoldSeconds,
 		Debit:       p.Debit,
 		Credit:      p.Credit,
@@ -3861,6 +3883,7 @@ func (p HoldParams) BatchItem() BatchItem {
 		Metadata:    p.Metadata,
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
+		All:         p.All,
 	}
 }
 
@@ -3872,7 +3895,7 @@ func (p HoldParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p RaiseParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          unlessForeign(p.ID, p.notRaiseParams),
+		ID:          unlessForeign(p.ID, p.NotRaiseParams),
 		Raise:       p.Raise,
 		Amount:      p.Amount,
 		Amounts:     p.Amounts,
@@ -3892,7 +3915,7 @@ func (p RaiseParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p ReserveParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          unlessForeign(p.ID, p.notReserveParams),
+		ID:          unlessForeign(p.ID, p.NotReserveParams),
 		HoldSeconds: &p.HoldSeconds,
 		Debit:       p.Debit,
 		Credit:      p.Credit,
@@ -3906,6 +3929,7 @@ func (p ReserveParams) BatchItem() BatchItem {
 		Metadata:    p.Metadata,
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
+		All:         p.All,
 	}
 }
 
@@ -3917,7 +3941,7 @@ func (p ReserveParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p ReserveMoreParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          unlessForeign(p.ID, p.notReserveMoreParams),
+		ID:          unlessForeign(p.ID, p.NotReserveMoreParams),
 		Raise:       p.Raise,
 		Amount:      p.Amount,
 		Amounts:     p.Amounts,
@@ -3937,7 +3961,7 @@ func (p ReserveMoreParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p CaptureAmountParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          unlessForeign(p.ID, p.notCaptureAmountParams),
+		ID:          unlessForeign(p.ID, p.NotCaptureAmountParams),
 		Capture:     p.Capture,
 		Amount:      neverAll(p.Amount, p.Amounts),
 		Amounts:     p.Amounts,
@@ -3957,13 +3981,13 @@ func (p CaptureAmountParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p CaptureAllParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          unlessForeign(p.ID, p.notCaptureAllParams),
+		ID:          unlessForeign(p.ID, p.NotCaptureAllParams),
 		Capture:     p.Capture,
 		Reference:   p.Reference,
 		Metadata:    p.Metadata,
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
-		whole:       true,
+		All:         true,
 	}
 }
 
@@ -3975,7 +3999,7 @@ func (p CaptureAllParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p RefundAmountParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          unlessForeign(p.ID, p.notRefundAmountParams),
+		ID:          unlessForeign(p.ID, p.NotRefundAmountParams),
 		Refund:      p.Refund,
 		Amount:      neverAll(p.Amount, p.Amounts),
 		Amounts:     p.Amounts,
@@ -3996,7 +4020,7 @@ func (p RefundAmountParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p RefundAllParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          unlessForeign(p.ID, p.notRefundAllParams),
+		ID:          unlessForeign(p.ID, p.NotRefundAllParams),
 		Refund:      p.Refund,
 		Force:       p.Force,
 		Reference:   p.Reference,
@@ -4004,7 +4028,7 @@ func (p RefundAllParams) BatchItem() BatchItem {
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
 		AllCaptures: p.AllCaptures,
-		whole:       true,
+		All:         true,
 	}
 }
 
@@ -4016,7 +4040,7 @@ func (p RefundAllParams) SimulatedItem() SimulatedItem {
 // BatchItem returns the payment as an item for Payment.Batch.
 func (p ReleaseParams) BatchItem() BatchItem {
 	return BatchItem{
-		ID:          unlessForeign(p.ID, p.notReleaseParams),
+		ID:          unlessForeign(p.ID, p.NotReleaseParams),
 		Release:     p.Release,
 		Reference:   p.Reference,
 		Metadata:    p.Metadata,

@@ -42,16 +42,34 @@ func (c *Client) checkOmissions(params any) error {
 		if p.Amount == nil && p.Amounts == nil {
 			c.warn("Capture without an amount captures everything; use CaptureAmount or CaptureAll")
 		}
+	case PayParams:
+		c.checkSweep(p.UpTo, p.Legs, p.Total, p.All)
+	case ReserveParams:
+		c.checkSweep(p.UpTo, p.Legs, p.Total, p.All)
+	case HoldParams:
+		c.checkSweep(p.UpTo, p.Legs, p.Total, p.All)
 	case PaymentCreateParams:
+		c.checkSweep(p.UpTo, p.Legs, p.Total, p.All)
 		c.warnIf(p.BatchItem().lacksAmount(),
 			"payment.create without amount moves all that is left; use an amount, RefundAll or CaptureAll")
 	case PaymentBatchParams:
 		for i := range p.Items {
-			c.warnIf(p.Items[i].lacksAmount(), "an item without an amount moves all that is left; "+
+			item := &p.Items[i]
+			c.checkSweep(item.UpTo, item.Legs, item.Total, item.All)
+			c.warnIf(item.lacksAmount(), "an item without an amount moves all that is left; "+
 				"use an amount, or the BatchItem method of RefundAllParams or CaptureAllParams")
 		}
 	case UserCreateParams:
 		c.warnIf(p.Role == "", "user.create without role lets the user pay; use an explicit role")
+	case UserUpdateParams:
+		c.warnIf(p.Role == "" && p.Accounts == nil && p.Frozen == nil && p.Rate == nil && p.May == nil,
+			"user.update"+changesNothing+", or an empty slice to clear May")
+	case AccountUpdateParams:
+		c.warnIf(p.State == "" && p.Overdraft == "" && p.Metadata == nil && p.Tier == nil,
+			"account.update"+changesNothing)
+	case PeriodSetParams:
+		c.warnIf(p.ClosedBefore.IsZero() && p.WindowSeconds == nil && p.FutureSeconds == nil && p.Zone == nil,
+			"period.set"+changesNothing)
 	case MandateCreateParams:
 		c.warnIf(p.Max == nil, "mandate.create without max has no limit; use max and per")
 		c.warnIf(p.Max != nil && p.Per == "", "mandate.create"+withoutPer)
@@ -74,6 +92,25 @@ func (c *Client) checkOmissions(params any) error {
 
 const withoutPer = " without per limits each payment, not their sum; use an explicit per"
 
+const changesNothing = " changes nothing, because its fields are nil or zero; use a value"
+
+func (c *Client) checkSweep(sweeps bool, legs []Leg, total *Amount, all bool) {
+	for i := range legs {
+		sweeps = sweeps || legs[i].UpTo
+	}
+	c.warnIf(sweeps && total == nil && !all,
+		"Total is nil, so each leg of a sweep takes up to its amount; use a Total, or set All")
+}
+
+// update warns if a call that repeats the role, and so probably states the whole user, leaves
+// permissions in place.
+func (s UserService) update(ctx context.Context, params UserUpdateParams) (*UserUpdateResult, error) {
+	user, err := invoke[UserUpdateResult](ctx, s.client, "user.update", params)
+	s.client.warnIf(err == nil && params.Role != "" && params.May == nil && len(user.May) > 0,
+		"May is nil in user.update, so it stays as it is; use an empty slice to clear it")
+	return user, err
+}
+
 func (c *Client) warnIf(omitted bool, text string) {
 	if omitted {
 		c.warn(text)
@@ -81,7 +118,7 @@ func (c *Client) warnIf(omitted bool, text string) {
 }
 
 func (p BatchItem) lacksAmount() bool {
-	return (p.Refund != "" || p.Capture != "") && p.Amount == nil && p.Amounts == nil && !p.whole
+	return (p.Refund != "" || p.Capture != "") && p.Amount == nil && p.Amounts == nil && !p.All
 }
 
 // neverAll replaces a missing amount with zero, which the node rejects.
@@ -148,8 +185,18 @@ func (c *Client) raiseHeld(ctx context.Context, params ReserveMoreParams) (*Paym
 	return whileHeld(result, hold.Status)
 }
 
+// withStatuses asks for all results if compact ones would hide a hold that has ended.
+func (p PaymentBatchParams) withStatuses() PaymentBatchParams {
+	for i := range p.Items {
+		if p.Results == "refused" && p.Items[i].HoldSeconds != nil {
+			p.Results = "all"
+		}
+	}
+	return p
+}
+
 // tallied adds the members that a node sends only in place of Results.
-func tallied(batch *PaymentBatchResult, err error) (*PaymentBatchResult, error) {
+func (c *Client) tallied(batch *PaymentBatchResult, err error) (*PaymentBatchResult, error) {
 	for i := 0; err == nil && i < len(batch.Results); i++ {
 		switch item := batch.Results[i]; {
 		case item.Error != nil:
@@ -160,6 +207,10 @@ func tallied(batch *PaymentBatchResult, err error) (*PaymentBatchResult, error) 
 		default:
 			if batch.Posted++; item.Result.Replayed {
 				batch.Replayed++
+			}
+			if item.Result.Kind == KindHold && item.Result.Status != StatusHeld {
+				batch.Ended = append(batch.Ended, int64(i))
+				c.warn("a batch resent a hold that has ended, so it reserves nothing; use the result's Ended to find it")
 			}
 		}
 	}

@@ -15,15 +15,8 @@ from ._json import Fields, present
 from ._lanes import Lane, PaymentLane
 from ._listing import AsyncListing, Query
 from ._settings import KEY_OMITTED, TIMEOUT_DEFAULT, Settings, required_key
-from ._wrappers import (
-    check_defaults,
-    check_fields,
-    check_items,
-    check_result,
-    needs_look_up,
-    require_held,
-    tallied,
-)
+from ._wrappers import (check_defaults, check_fields, check_nulls, check_result, needs_look_up,
+                        require_held, tallied, with_statuses)
 from .types import Event, EventListResult, EventType
 
 
@@ -79,6 +72,7 @@ class AsyncClient(Api):
     def call(self, method: str, params: Mapping[str, Any] | None = None, *,
              timeout: float | None = None) -> Coroutine[Any, Any, Any]:
         """Calls any method, including one that is newer than this library."""
+        check_nulls(method, params, self._route.warn)
         return self._run(Call(method, {} if params is None else params, self._limit(timeout)))
 
     async def scale(self, code: str, *, timeout: float | None = None) -> int:
@@ -139,11 +133,11 @@ class AsyncClient(Api):
         return AsyncListing(query, self._run, lambda: self._closed)
 
     def _tallied(self, method: str, fields: Fields, timeout: float | None) -> Any:
-        check_items(fields["items"], self._route.warn)
+        check_nulls(method, fields, self._route.warn)
 
         async def run(call: Call) -> Any:
-            return tallied(await self._run(call))
-        return run(Call(method, fields, self._limit(timeout)))
+            return tallied(await self._run(call), self._route.warn)
+        return run(Call(method, with_statuses(fields), self._limit(timeout)))
 
     def _pay(self, name: str, fields: Fields, timeout: float | None, posts: bool) -> Any:
         check_fields(name, fields, self._route.warn)

@@ -6,7 +6,8 @@ from typing import Any, Coroutine, Literal, Mapping, Sequence
 from uuid import UUID
 
 from . import types as t
-from ._json import Fields, present, takes_metadata
+from ._deprecated import deprecated
+from ._json import OMITTED, Fields, present, takes_metadata
 from ._listing import AsyncListing
 
 
@@ -204,11 +205,11 @@ class AccountMethods:
     def update(
         self, *,
         id: str,
-        state: Literal["open", "frozen", "closed"] | None = None,
-        overdraft: int | Literal["unlimited"] | None = None,
+        state: Literal["open", "frozen", "closed"] | None = OMITTED,
+        overdraft: int | Literal["unlimited"] | None = OMITTED,
         if_seq: int | None = None,
         metadata: Mapping[str, Any] | None = None,
-        tier: str | None = None,
+        tier: str | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.AccountUpdateResult]:
         """Changes an account's state, overdraft, metadata or tier; safe to retry.
@@ -439,7 +440,7 @@ class KeyMethods:
         self, *,
         user: str,
         fingerprint: str,
-        until: str | datetime | None = None,
+        until: str | datetime | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.KeyCreateResult]:
         """Adds an API key to a user; safe to retry.
@@ -560,7 +561,7 @@ class MandateMethods:
         currency: str | None = None,
         max: int | None = None,
         per: Literal["payment", "day", "month", "total"] | None = None,
-        until: str | datetime | None = None,
+        until: str | datetime | None = OMITTED,
         restores: bool | None = None,
         restores_unapproved: bool | None = None,
         timeout: float | None = None,
@@ -708,19 +709,19 @@ class PaymentMethods:
         amount: int | None = None,
         currency: str | None = None,
         legs: Sequence[t.Leg] | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         effective_at: str | datetime | None = None,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         refund: str | UUID | None = None,
         amounts: Sequence[int] | None = None,
-        hold_seconds: int | None = None,
+        hold_seconds: int | None = OMITTED,
         capture: str | UUID | None = None,
         release: str | UUID | None = None,
         force: bool | None = None,
-        up_to: bool | None = None,
-        total: int | None = None,
-        conditions: Sequence[t.Condition] | None = None,
+        up_to: bool | None = OMITTED,
+        total: int | None = OMITTED,
+        conditions: Sequence[t.Condition] | None = OMITTED,
         keep: bool | None = None,
         raise_: str | UUID | None = None,
         all_captures: bool | None = None,
@@ -900,11 +901,11 @@ class PeriodMethods:
 
     def set(
         self, *,
-        closed_before: str | datetime | None = None,
-        window_seconds: int | None = None,
+        closed_before: str | datetime | None = OMITTED,
+        window_seconds: int | None = OMITTED,
         if_seq: int | None = None,
         zone: str | None = None,
-        future_seconds: int | None = None,
+        future_seconds: int | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PeriodSetResult]:
         """Closes or reopens a period, or limits dates; safe to retry.
@@ -1045,9 +1046,9 @@ class UserMethods:
         self, *,
         id: str,
         role: Literal["read", "pay", "operate", "admin"] | None = None,
-        accounts: Sequence[str] | None = None,
+        accounts: Sequence[str] | None = OMITTED,
         fingerprint: str | None = None,
-        rate: int | None = None,
+        rate: int | None = OMITTED,
         may: Sequence[
             Literal["close", "freeze", "unfreeze", "force", "tier", "period"]] | None = None,
         timeout: float | None = None,
@@ -1097,13 +1098,13 @@ class UserMethods:
     def update(
         self, *,
         id: str,
-        role: Literal["read", "pay", "operate", "admin"] | None = None,
-        accounts: Sequence[str] | None = None,
-        frozen: bool | None = None,
+        role: Literal["read", "pay", "operate", "admin"] | None = OMITTED,
+        accounts: Sequence[str] | None = OMITTED,
+        frozen: bool | None = OMITTED,
         if_seq: int | None = None,
-        rate: int | None = None,
+        rate: int | None = OMITTED,
         may: Sequence[
-            Literal["close", "freeze", "unfreeze", "force", "tier", "period"]] | None = None,
+            Literal["close", "freeze", "unfreeze", "force", "tier", "period"]] | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.UserUpdateResult]:
         """Changes a user's permissions or frozen state; safe to retry.
@@ -1167,13 +1168,13 @@ class Api:
         amount: int | None = None,
         currency: str | None = None,
         legs: Sequence[t.Leg] | None = None,
-        up_to: bool | None = None,
-        total: int | None = None,
-        conditions: Sequence[t.Condition] | None = None,
+        up_to: bool | None = OMITTED,
+        total: int | None = OMITTED,
+        conditions: Sequence[t.Condition] | None = OMITTED,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Posts a payment. It returns only once the payment is posted.
@@ -1203,6 +1204,8 @@ class Api:
         result = self._pay("pay", fields, timeout, True)
         return result
 
+    @deprecated(
+        "Without an amount, it refunds everything. Use refund_amount or refund_all.")
     @takes_metadata
     def refund(
         self, *,
@@ -1214,7 +1217,7 @@ class Api:
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         all_captures: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
@@ -1243,6 +1246,8 @@ class Api:
         result = self._pay("refund", fields, timeout, True)
         return result
 
+    @deprecated(
+        "A retry succeeds even if the hold has ended. Use reserve.")
     @takes_metadata
     def hold(
         self, *,
@@ -1253,13 +1258,13 @@ class Api:
         amount: int | None = None,
         currency: str | None = None,
         legs: Sequence[t.Leg] | None = None,
-        up_to: bool | None = None,
-        total: int | None = None,
-        conditions: Sequence[t.Condition] | None = None,
+        up_to: bool | None = OMITTED,
+        total: int | None = OMITTED,
+        conditions: Sequence[t.Condition] | None = OMITTED,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Reserves money. A replay reports the hold's current status.
@@ -1292,6 +1297,8 @@ class Api:
         result = self._pay("hold", fields, timeout, False)
         return result
 
+    @deprecated(
+        "Without an amount, it captures everything. Use capture_amount or capture_all.")
     @takes_metadata
     def capture(
         self, *,
@@ -1303,7 +1310,7 @@ class Api:
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Posts a hold, in full by default, and releases the rest unless keep is set.
@@ -1330,6 +1337,8 @@ class Api:
         result = self._pay("capture", fields, timeout, True)
         return result
 
+    @deprecated(
+        "A retry succeeds even if the hold has ended. Use reserve_more.")
     @takes_metadata
     def raise_(
         self, *,
@@ -1337,11 +1346,11 @@ class Api:
         raise_: str | UUID,
         amount: int | None = None,
         amounts: Sequence[int] | None = None,
-        hold_seconds: int | None = None,
+        hold_seconds: int | None = OMITTED,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Adds to a hold, extends it, or both.
@@ -1378,13 +1387,13 @@ class Api:
         amount: int | None = None,
         currency: str | None = None,
         legs: Sequence[t.Leg] | None = None,
-        up_to: bool | None = None,
-        total: int | None = None,
-        conditions: Sequence[t.Condition] | None = None,
+        up_to: bool | None = OMITTED,
+        total: int | None = OMITTED,
+        conditions: Sequence[t.Condition] | None = OMITTED,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Creates a hold. It fails with hold_ended if the hold of this id has ended.
@@ -1422,11 +1431,11 @@ class Api:
         raise_: str | UUID,
         amount: int | None = None,
         amounts: Sequence[int] | None = None,
-        hold_seconds: int | None = None,
+        hold_seconds: int | None = OMITTED,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Adds to a hold, extends it, or both. It fails with hold_ended if the hold has ended.
@@ -1462,7 +1471,7 @@ class Api:
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Posts part of a hold, and releases the rest unless keep is set. It needs amount or
@@ -1496,7 +1505,7 @@ class Api:
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Posts all that is left of a hold.
@@ -1528,7 +1537,7 @@ class Api:
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         all_captures: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
@@ -1564,7 +1573,7 @@ class Api:
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         all_captures: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
@@ -1597,7 +1606,7 @@ class Api:
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Releases a hold.

@@ -23,13 +23,29 @@ _quote: Callable[[str], str] = getattr(json.encoder, "encode_basestring")
 loads = json.JSONDecoder(parse_float=Decimal).decode
 
 
+class _Omitted:
+    def __repr__(self) -> str:
+        return "OMITTED"
+
+
+OMITTED: Any = _Omitted()  # the default of the arguments in which None gets a warning
+
+
+class Present(Dict[str, Any]):
+    """The fields that have a value."""
+    given: Fields  # all arguments
+
+
 def present(required: Sequence[str], fields: Fields) -> Fields:
     """Drops the optional fields that are None."""
     for name in required:
         # Without hold_seconds, for example, a hold would be posted as a payment.
         if fields[name] is None:
             raise TypeError(f"{name} is required and must not be None")
-    return {name: value for name, value in fields.items() if value is not None}
+    found = Present({name: value for name, value in fields.items()
+                     if value is not None and value is not OMITTED})
+    found.given = fields
+    return found
 
 
 def takes_metadata(method: Method) -> Method:

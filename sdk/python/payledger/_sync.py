@@ -19,15 +19,8 @@ from ._listing import Listing, Query
 from ._settings import KEY_OMITTED, TIMEOUT_DEFAULT, Settings, required_key
 from ._sync_api import Api
 from ._transport import Attempt, Failure, to_failure
-from ._wrappers import (
-    check_defaults,
-    check_fields,
-    check_items,
-    check_result,
-    needs_look_up,
-    require_held,
-    tallied,
-)
+from ._wrappers import (check_defaults, check_fields, check_nulls, check_result, needs_look_up,
+                        require_held, tallied, with_statuses)
 from .types import Event, EventListResult, EventType
 
 
@@ -85,6 +78,7 @@ class Client(Api):
     def call(self, method: str, params: Mapping[str, Any] | None = None, *,
              timeout: float | None = None) -> Any:
         """Calls any method, including one that is newer than this library."""
+        check_nulls(method, params, self._route.warn)
         return self._run(Call(method, {} if params is None else params, self._limit(timeout)))
 
     def scale(self, code: str, *, timeout: float | None = None) -> int:
@@ -142,8 +136,7 @@ class Client(Api):
         return Listing(query, self._run, lambda: self._closed)
 
     def _tallied(self, method: str, fields: Fields, timeout: float | None) -> Any:
-        check_items(fields["items"], self._route.warn)
-        return tallied(self.call(method, fields, timeout=timeout))
+        return tallied(self.call(method, with_statuses(fields), timeout=timeout), self._route.warn)
 
     def _pay(self, name: str, fields: Fields, timeout: float | None, posts: bool) -> Any:
         check_fields(name, fields, self._route.warn)

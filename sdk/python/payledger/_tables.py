@@ -13,3 +13,39 @@ READS = frozenset([
     'payment.get', 'payment.list', 'payment.simulate', 'period.get', 'rpc.discover', 'rule.list',
     'user.list'
 ])
+NULL_EFFECTS = {
+    "payment.create": {
+        "total": "each leg of a sweep takes up to its amount",
+        "hold_seconds": "no hold is made or extended",
+        "up_to": "the amount is not limited to the balance",
+        "conditions": "no condition is tested",
+        "valid_until": "the payment has no deadline"
+    },
+    "account.update": {
+        "state": "it stays as it is",
+        "overdraft": "it stays as it is",
+        "tier": "it stays as it is"
+    },
+    "user.create": {
+        "accounts": "the user gets the accounts under its id",
+        "rate": "the user has no rate limit"
+    },
+    "user.update": {
+        "role": "it stays as it is",
+        "accounts": "it stays as it is",
+        "frozen": "it stays as it is",
+        "rate": "it stays as it is",
+        "may": "it stays as it is"
+    },
+    "key.create": {
+        "until": "the key never expires"
+    },
+    "mandate.create": {
+        "until": "the mandate never expires"
+    },
+    "period.set": {
+        "closed_before": "it stays as it is",
+        "window_seconds": "it stays as it is",
+        "future_seconds": "it stays as it is"
+    }
+}

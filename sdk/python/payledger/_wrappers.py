@@ -1,13 +1,47 @@
 """What the payment methods add to the protocol, so that omissions and successes are safe."""
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Callable
 
 from ._errors import Pending, Refused
 from ._json import Fields
+from ._tables import NULL_EFFECTS
+
+ENDED = ("captured", "released", "expired")
+
+
+def objects(value: object) -> list[Mapping[str, Any]]:
+    return [one for one in value if isinstance(one, Mapping)] \
+        if isinstance(value, (list, tuple)) else []
+
+
+def check_nulls(method: str, fields: object, warn: Callable[[str], None]) -> None:
+    """A field that is None, unlike an omitted one, is probably a value that went missing."""
+    def check(one: Mapping[str, Any], name: str, effect: str) -> None:
+        if one.get(name, 0) is None:
+            warn(f"{name} is None in {method}, so {effect}; use a value, or omit the field")
+
+    if not isinstance(fields, Mapping):
+        return
+    is_batch = method == "payment.batch"
+    effects = NULL_EFFECTS.get("payment.create" if is_batch else method, {})
+    for one in objects(fields.get("items")) if is_batch else [fields]:
+        given, legs = getattr(one, "given", one), objects(one.get("legs"))
+        for name, effect in effects.items():
+            if name != "total" or any(leg.get("up_to") for leg in [one, *legs]):
+                check(given, name, effect)
+        for leg in legs:
+            check(leg, "up_to", NULL_EFFECTS["payment.create"]["up_to"])
+        for condition in objects(one.get("conditions")):
+            for name in ("min", "max", "entries"):
+                check(condition, name, "a condition does not test it")
+    if is_batch:
+        check_items(fields.get("items"), warn)
 
 
 def check_fields(name: str, fields: Fields, warn: Callable[[str], None]) -> None:
+    check_nulls("payment.create", fields, warn)
     if "amount" in fields or "amounts" in fields:
         return
     verb = name.partition("_")[0]
@@ -37,9 +71,8 @@ def check_defaults(method: str, fields: Fields, warn: Callable[[str], None]) -> 
 
 
 def check_items(items: object, warn: Callable[[str], None]) -> None:
-    """An amount of None, unlike an omitted one, is probably a value that went missing."""
-    for item in items if isinstance(items, (list, tuple)) else ():
-        if isinstance(item, dict) and (item.get("refund") or item.get("capture")):
+    for item in objects(items):
+        if item.get("refund") or item.get("capture"):
             given = [item[name] for name in ("amount", "amounts") if name in item]
             if given and all(one is None for one in given):
                 warn("an item whose amount is None refunds or captures everything; use a number, "
@@ -68,7 +101,15 @@ def require_held(result: Fields, status: str) -> None:
                       result["id"])
 
 
-def tallied(batch: Fields) -> Fields:
+def with_statuses(batch: Fields) -> Fields:
+    """Compact results would not show a hold that has ended."""
+    if batch.get("results") == "refused" and any(
+            item.get("hold_seconds") for item in objects(batch["items"])):
+        return {**batch, "results": "all"}
+    return batch
+
+
+def tallied(batch: Fields, warn: Callable[[str], None]) -> Fields:
     """Adds the members that a node sends only in place of `results`."""
     if "results" in batch:
         batch.update(refused=[], posted=0, replayed=0)
@@ -80,4 +121,8 @@ def tallied(batch: Fields) -> Fields:
             else:
                 batch["posted"] += 1
                 batch["replayed"] += item["result"].get("replayed", False)
+                if item["result"].get("kind") == "hold" and item["result"].get("status") in ENDED:
+                    batch.setdefault("ended", []).append(index)
+                    warn("a batch resent a hold that has ended, so it reserves nothing; use the "
+                         "result's ended to find it")
     return batch

@@ -2004,6 +2004,8 @@ class PaymentBatchResult(TypedDict, total=False):
     term: int
     #: ledger time
     time: str
+    #: indexes of the resent holds that have ended and reserve nothing, if any
+    ended: List[int]
 
 
 class PaymentSimulateResult(TypedDict):

@@ -12,7 +12,7 @@ import { checkCallOptions, readSettings } from './options.js'
 import type { CallOptions, ClientOptions } from './options.js'
 import type { Platform, Transport } from './transport.js'
 import {
-  checkDefaults, checkFields, checkItems, checkResult, requireHeld, tally,
+  checkDefaults, checkFields, checkNulls, checkResult, requireHeld, tally, withStatuses,
 } from './wrappers.js'
 
 const REQUESTS_MAX = 64 // in flight, not counting coalesced payments and polls
@@ -77,7 +77,10 @@ export class BaseClient extends Api {
     if (BOUND_TO_A_CONNECTION.includes(method)) {
       throw new RangeError(`${method} cannot be called directly; use the option key or follow()`)
     }
-    if (isObject(params)) checkDefaults(method, params, this.#route)
+    if (isObject(params)) {
+      checkDefaults(method, params, this.#route)
+      checkNulls(method, params, this.#route)
+    }
     return this.#start(method, encode(params), options)
   }
 
@@ -141,8 +144,8 @@ export class BaseClient extends Api {
   }
 
   protected async tallied(method: string, params: object, options?: CallOptions): Promise<unknown> {
-    if (isObject(params)) checkItems(params, this.#route)
-    return tally(await this.call(method, params, options) as types.PaymentBatchResult)
+    const batch = await this.call(method, withStatuses(params), options)
+    return tally(batch as types.PaymentBatchResult, this.#route)
   }
 
   protected list<Row, Page>(method: string, member: string, params: object = {},

@@ -1,12 +1,47 @@
 // What the payment methods add to the protocol, so that omissions and successes are safe.
 import { Pending, Refused } from './errors.js'
+import { NULL_EFFECTS } from './generated/tables.js'
 import type { PaymentBatchResult, PaymentCreateResult, PaymentStatus } from './generated/types.js'
 import { isObject } from './json.js'
 import type { Fields } from './json.js'
 
 interface Warner { warn(message: string): void }
 
+const ENDED: unknown[] = ['captured', 'released', 'expired']
+
+function objects(value: unknown): Fields[] {
+  return Array.isArray(value) ? value.filter(isObject) : []
+}
+
+/** A field that is null or undefined, unlike an omitted one, probably went missing. */
+export function checkNulls(method: string, fields: Fields, warner: Warner): void {
+  const check = (one: Fields, name: string, effect = ''): void => {
+    if (name in one && (one[name] ?? null) === null) {
+      warner.warn(`${name} is null or undefined in ${method}, so ${effect}; ` +
+        'use a value, or omit the field')
+    }
+  }
+  const isBatch = method === 'payment.batch'
+  const effects = NULL_EFFECTS[isBatch ? 'payment.create' : method] ?? {}
+  for (const one of isBatch ? objects(fields.items) : [fields]) {
+    const legs = objects(one.legs)
+    for (const name in effects) {
+      if (name !== 'total' || one.up_to || legs.some((leg) => leg.up_to)) {
+        check(one, name, effects[name])
+      }
+    }
+    for (const leg of legs) check(leg, 'up_to', effects.up_to)
+    for (const condition of objects(one.conditions)) {
+      for (const name of ['min', 'max', 'entries']) {
+        check(condition, name, 'a condition does not test it')
+      }
+    }
+  }
+  if (isBatch) checkItems(fields, warner)
+}
+
 export function checkFields(name: string, fields: Fields, warner: Warner): void {
+  checkNulls('payment.create', fields, warner)
   if ((fields.amount ?? fields.amounts ?? null) !== null) return
   if (name === 'refundAmount' || name === 'captureAmount') {
     const verb = name.replace('Amount', '')
@@ -41,10 +76,9 @@ export function checkDefaults(method: string, fields: Fields, warner: Warner): v
   }
 }
 
-/** An amount that is null or undefined, unlike an omitted one, probably went missing. */
-export function checkItems({ items }: Fields, warner: Warner): void {
-  for (const item of Array.isArray(items) ? items : []) {
-    if (isObject(item) && (item.refund ?? item.capture) &&
+function checkItems({ items }: Fields, warner: Warner): void {
+  for (const item of objects(items)) {
+    if ((item.refund ?? item.capture) &&
       ('amount' in item || 'amounts' in item) && (item.amount ?? item.amounts ?? null) === null) {
       warner.warn('an item whose amount is null or undefined refunds or captures everything; ' +
         'use a bigint, or omit the field')
@@ -68,8 +102,15 @@ export function requireHeld({ id }: PaymentCreateResult, status: PaymentStatus):
     { code, id, data: { code, retryable: false, recorded: true, status } })
 }
 
+/** Compact results would not show a hold that has ended. */
+export function withStatuses(batch: object): object {
+  const holds = isObject(batch) && batch.results === 'refused' &&
+    objects(batch.items).some((item) => item.hold_seconds)
+  return holds ? { ...batch, results: 'all' } : batch
+}
+
 /** Adds the members that a node sends only in place of `results`. */
-export function tally(batch: PaymentBatchResult): PaymentBatchResult {
+export function tally(batch: PaymentBatchResult, warner: Warner): PaymentBatchResult {
   if (!batch.results) return batch
   batch.refused = []
   batch.posted = batch.replayed = 0
@@ -81,6 +122,11 @@ export function tally(batch: PaymentBatchResult): PaymentBatchResult {
     } else {
       batch.posted++
       if (result?.replayed) batch.replayed++
+      if (result?.kind === 'hold' && ENDED.includes(result.status)) {
+        (batch.ended ??= []).push(index)
+        warner.warn('a batch resent a hold that has ended, so it reserves nothing; ' +
+          "use the result's ended to find it")
+      }
     }
   }
   return batch

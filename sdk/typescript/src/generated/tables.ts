@@ -13,6 +13,42 @@ export const READS = new Set([
   'payment.get', 'payment.list', 'payment.simulate', 'period.get', 'rpc.discover', 'rule.list',
   'user.list'
 ])
+export const NULL_EFFECTS: Record<string, Record<string, string> | undefined> = {
+  'payment.create': {
+    'total': 'each leg of a sweep takes up to its amount',
+    'hold_seconds': 'no hold is made or extended',
+    'up_to': 'the amount is not limited to the balance',
+    'conditions': 'no condition is tested',
+    'valid_until': 'the payment has no deadline'
+  },
+  'account.update': {
+    'state': 'it stays as it is',
+    'overdraft': 'it stays as it is',
+    'tier': 'it stays as it is'
+  },
+  'user.create': {
+    'accounts': 'the user gets the accounts under its id',
+    'rate': 'the user has no rate limit'
+  },
+  'user.update': {
+    'role': 'it stays as it is',
+    'accounts': 'it stays as it is',
+    'frozen': 'it stays as it is',
+    'rate': 'it stays as it is',
+    'may': 'it stays as it is'
+  },
+  'key.create': {
+    'until': 'the key never expires'
+  },
+  'mandate.create': {
+    'until': 'the mandate never expires'
+  },
+  'period.set': {
+    'closed_before': 'it stays as it is',
+    'window_seconds': 'it stays as it is',
+    'future_seconds': 'it stays as it is'
+  }
+}
 export const WRAPPERS: Record<string, { posts: boolean, required: string[], allowed: string[] }> = {
   pay: { posts: true, required: ['id'], allowed: ['id', 'debit', 'credit', 'amount', 'currency',
     'legs', 'up_to', 'total', 'conditions', 'reference', 'metadata', 'effective_at', 'valid_until']

@@ -1842,6 +1842,8 @@ export interface PaymentBatchResult {
   term?: number
   /** ledger time */
   time?: string
+  /** indexes of the resent holds that have ended and reserve nothing, if any */
+  ended?: number[]
 }
 
 export interface PaymentSimulateResult {

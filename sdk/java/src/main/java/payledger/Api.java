@@ -130,6 +130,34 @@ public abstract class Api {
       "account.sum", "cluster.status", "currency.list", "event.list", "ledger.digest",
       "ledger.info", "ledger.totals", "mandate.list", "payment.get", "payment.list",
       "payment.simulate", "period.get", "rpc.discover", "rule.list", "user.list");
+  static final Map<String, Map<String, String>> NULL_EFFECTS = Map.of(
+      "payment.create", Map.of(
+          "total", "each leg of a sweep takes up to its amount",
+          "hold_seconds", "no hold is made or extended",
+          "up_to", "the amount is not limited to the balance",
+          "conditions", "no condition is tested",
+          "valid_until", "the payment has no deadline"),
+      "account.update", Map.of(
+          "state", "it stays as it is",
+          "overdraft", "it stays as it is",
+          "tier", "it stays as it is"),
+      "user.create", Map.of(
+          "accounts", "the user gets the accounts under its id",
+          "rate", "the user has no rate limit"),
+      "user.update", Map.of(
+          "role", "it stays as it is",
+          "accounts", "it stays as it is",
+          "frozen", "it stays as it is",
+          "rate", "it stays as it is",
+          "may", "it stays as it is"),
+      "key.create", Map.of(
+          "until", "the key never expires"),
+      "mandate.create", Map.of(
+          "until", "the mandate never expires"),
+      "period.set", Map.of(
+          "closed_before", "it stays as it is",
+          "window_seconds", "it stays as it is",
+          "future_seconds", "it stays as it is"));
   static final Map<String, Class<? extends Event>> EVENTS = Map.ofEntries(
       Map.entry("currency.created", CurrencyCreatedEvent.class),
       Map.entry("account.opened", AccountOpenedEvent.class),

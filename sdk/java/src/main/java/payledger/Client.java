@@ -16,6 +16,7 @@ import payledger.model.ErrorCode;
 import payledger.model.Event;
 import payledger.model.EventListResult;
 import payledger.model.FollowParams;
+import payledger.model.PaymentBatchResult;
 import payledger.model.PaymentCreateResult;
 import payledger.model.PaymentGetParams;
 import payledger.model.RefundParams;
@@ -116,7 +117,7 @@ public final class Client extends Api implements AutoCloseable {
 
   @Override
   <T> T invoke(String method, Params params, Class<T> type, Mode mode) {
-    ObjectNode fields = fields(params, mode);
+    ObjectNode fields = fields(method, params, mode);
     while (true) {
       Call call = new Call(method, fields, timeout);
       T result = await(call, type, mode);
@@ -131,7 +132,7 @@ public final class Client extends Api implements AutoCloseable {
 
   @Override
   <T> CompletableFuture<T> invokeAsync(String method, Params params, Class<T> type, Mode mode) {
-    ObjectNode fields = fields(params, mode);
+    ObjectNode fields = fields(method, params, mode);
     return later(new Call(method, fields, timeout), type, mode, new CompletableFuture<>(), fields);
   }
 
@@ -163,18 +164,20 @@ public final class Client extends Api implements AutoCloseable {
   }
 
   /** A call serialises its fields at once, so only further pages need a copy. */
-  private ObjectNode fields(Params params, Mode mode) {
+  private ObjectNode fields(String method, Params params, Mode mode) {
     ObjectNode fields = params == null ? Json.object() : params.checked();
     if ((params instanceof RefundParams || params instanceof CaptureParams) && !params.hasAmount()) {
       engine.warn("%1$s without an amount %1$ss everything; use %1$sAmount or %1$sAll"
           .formatted(params instanceof RefundParams ? "refund" : "capture"));
     }
     Wrappers.checkDefaults(params, fields, engine);
-    return mode == Mode.CONTINUED ? fields.deepCopy() : fields;
+    Wrappers.checkNulls(method, params, fields, engine);
+    return mode == Mode.CONTINUED ? fields.deepCopy()
+        : mode == Mode.TALLIED ? Wrappers.withStatuses(fields) : fields;
   }
 
   private ObjectNode paged(Params params) {
-    return Json.object().put("limit", PAGE_ROWS).setAll(fields(params, Mode.CONTINUED));
+    return Json.object().put("limit", PAGE_ROWS).setAll(fields("", params, Mode.CONTINUED));
   }
 
   /** Copies the cursor of a finished call into the fields, and returns whether a page follows. */
@@ -267,6 +270,9 @@ public final class Client extends Api implements AutoCloseable {
     }
     if (result instanceof PaymentCreateResult paid) {
       Wrappers.check(mode, paid, engine);
+    } else if (result instanceof PaymentBatchResult batch && !batch.ended().isEmpty()) {
+      engine.warn("a batch resent a hold that has ended, so it reserves nothing; use the result's "
+          + "ended() to find it");
     }
     return result;
   }

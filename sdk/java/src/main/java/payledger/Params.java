@@ -4,8 +4,10 @@ import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.databind.node.BooleanNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigInteger;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
 import payledger.model.CaptureAmountParams;
 import payledger.model.RefundAmountParams;
@@ -17,6 +19,7 @@ import payledger.model.RefundAmountParams;
 public abstract class Params {
   private final ObjectNode fields = Json.object();
   private final String[] required;
+  private Set<String> nulls = Set.of(); // the fields that were set to null, also in items
 
   protected Params(String... required) {
     this.required = required;
@@ -61,12 +64,30 @@ public abstract class Params {
     fields.setAll(json.deepCopy());
   }
 
+  /** Whether the field is absent because it was set to null, here or in a nested object. */
+  final boolean wasNull(String name) {
+    return nulls.contains(name) && !fields.hasNonNull(name);
+  }
+
+  private void keepNull(String name) {
+    nulls = nulls.isEmpty() ? new HashSet<>() : nulls;
+    nulls.add(name);
+  }
+
   protected final <T> T get(String name, Class<T> type) {
     return Json.read(fields.get(name), type);
   }
 
   protected final void set(String name, Object value) {
+    if (value instanceof List<?> list) {
+      for (Object one : list) {
+        if (one instanceof Params nested) {
+          nested.nulls.forEach(this::keepNull);
+        }
+      }
+    }
     if (value == null) {
+      keepNull(name);
       fields.remove(name);
     } else if (value instanceof String || value instanceof UUID) {
       fields.put(name, value.toString());

@@ -3,6 +3,8 @@ package payledger;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.List;
+import java.util.Map;
 import payledger.model.ErrorCode;
 import payledger.model.ErrorData;
 import payledger.model.MandateCreateParams;
@@ -39,6 +41,47 @@ final class Wrappers {
     if (fields.path("approvers").size() > 1 && !fields.hasNonNull("need")) {
       engine.warn("rule.create without need requires only one approval; use an explicit need");
     }
+  }
+
+  /** A field that is null, unlike an omitted one, is probably a value that went missing. */
+  static void checkNulls(String method, Params params, ObjectNode fields, Engine engine) {
+    boolean batch = method.equals("payment.batch");
+    Iterable<JsonNode> payments = batch ? fields.path("items") : List.of(fields);
+    Api.NULL_EFFECTS.getOrDefault(batch ? "payment.create" : method, Map.of()).forEach((name, effect) -> {
+      boolean found = params != null && params.wasNull(name);
+      for (JsonNode one : payments) {
+        found |= one.path(name).isNull() && (!name.equals("total") || sweeps(one));
+      }
+      if (found) {
+        engine.warn(name + " is null in " + method + ", so " + effect + "; use a value, or omit the field");
+      }
+    });
+    for (JsonNode one : payments) {
+      if (batch && (one.hasNonNull("refund") || one.hasNonNull("capture"))
+          && (one.has("amount") || one.has("amounts"))
+          && !one.hasNonNull("amount") && !one.hasNonNull("amounts")) {
+        engine.warn("an item whose amount is null refunds or captures everything; use a number, "
+            + "or omit the field");
+      }
+    }
+  }
+
+  private static boolean sweeps(JsonNode payment) {
+    boolean found = payment.path("up_to").asBoolean();
+    for (JsonNode leg : payment.path("legs")) {
+      found |= leg.path("up_to").asBoolean();
+    }
+    return found;
+  }
+
+  /** Compact results would not show a hold that has ended. */
+  static ObjectNode withStatuses(ObjectNode batch) {
+    for (JsonNode item : batch.path("items")) {
+      if (item.hasNonNull("hold_seconds") && batch.path("results").asText().equals("refused")) {
+        return Json.object().<ObjectNode>setAll(batch).put("results", "all");
+      }
+    }
+    return batch;
   }
 
   static void check(Api.Mode mode, PaymentCreateResult paid, Engine engine) {
