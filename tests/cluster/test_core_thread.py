@@ -61,8 +61,12 @@ async def it_touches_no_file_under_load_or_in_a_pause(run):
             await snapshots_pass(cluster, client, book, 1)
         finally:
             strace.terminate()
-    calls = sorted(set(re.findall(r"^\d+ +(\w+\(.{0,110})", trace.read_text(), re.MULTILINE)))
-    assert not calls, "\n".join(calls[:30])
+    calls = sorted(set(re.findall(r"^\d+ +(\w+\(.*)", trace.read_text(), re.MULTILINE)))
+    # On a busy machine, strace can make the leader so slow that it transfers leadership.
+    if any("too slow to lead" in cluster.log_text(number) for number in cluster.nodes):
+        run.note("the leader was too slow, so term and vote were flushed")
+        calls = [call for call in calls if not re.search(r"raft/(metadata|owner)", call)]
+    assert not calls, "\n".join(call[:150] for call in calls[:30])
 
 
 @case(90, sanitized=False)
