@@ -169,10 +169,7 @@ static bool leader_seek(struct node *node, const struct rejoin_ask *ask)
         struct consensus_options options;
         node_consensus_options(node, node->config, node->addresses, &options);
         struct copy_question question = {.size = COPY_ASK_BYTES};
-        put_u32(question.bytes, COPY_MAGIC_LEADS);
-        put_u64(question.bytes + 4, ask->index);
-        put_u64(question.bytes + 12, ask->term);
-        put_u32(question.bytes + 20, ask->flags);
+        copy_rejoin_put(question.bytes, ask);
         copy_question_ask(node, &options, peer, &question);
         const struct rejoin_answer answer = answer_read(&question);
         runs_twice = runs_twice || answer.verdict == COPY_RUNS_TWICE;

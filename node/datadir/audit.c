@@ -412,7 +412,8 @@ static enum status leftovers_handle(const struct audit *audit, enum audit_mode m
 
 static enum status audit_path(const char *data, const char *copy,
                               const struct consensus_identity *identity, struct ledger *ledger,
-                              bool is_applied, enum audit_mode mode, char *error, size_t error_size)
+                              bool is_applied, enum audit_mode mode, struct consensus_end *end,
+                              char *error, size_t error_size)
 {
     char path[PATH_BYTES_MAX + sizeof("/raft")];
     (void)snprintf(path, sizeof(path), "%s/raft", data);
@@ -432,6 +433,8 @@ static enum status audit_path(const char *data, const char *copy,
         (void)snprintf(error, error_size, "%s: files that do not belong together: %s", path,
                        audit.walk.finding);
     }
+    const struct consensus_end walked = {audit.walk.term, audit.walk.index};
+    *end = walked.index > audit.list.snapshot.index ? walked : audit.list.snapshot;
     buffer_deinit(&audit.firsts);
     files_close(&audit);
     return status;
@@ -447,12 +450,12 @@ static bool leftovers_remove(const char *data, const char *copy)
 }
 
 enum status audit_run(const struct datadir *dir, struct ledger *ledger, enum audit_mode mode,
-                      char *error, size_t error_size)
+                      struct consensus_end *end, char *error, size_t error_size)
 {
     uint64_t copied = 0;
     const bool is_applied = ledger != NULL && datadir_copy_index_read(dir, &copied) == STATUS_OK &&
                             ledger_written(ledger).index > copied;
-    return audit_path(datadir_path(dir), NULL, datadir_identity(dir), ledger, is_applied, mode,
+    return audit_path(datadir_path(dir), NULL, datadir_identity(dir), ledger, is_applied, mode, end,
                       error, error_size);
 }
 
@@ -466,7 +469,8 @@ enum status audit_copy(struct audit_source *source, const char *copy, char *erro
     enum status status = STATUS_OK;
     if (done && !source->is_legacy) {
         status = audit_path(source->data, copy, source->identity, source->ledger,
-                            is_applied && source->ledger != NULL, source->mode, error, error_size);
+                            is_applied && source->ledger != NULL, source->mode,
+                            &(struct consensus_end){0}, error, error_size);
     }
     if (status == STATUS_EXISTS) {
         const size_t size = strlen(error);

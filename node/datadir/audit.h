@@ -22,7 +22,7 @@ enum audit_mode {
 
 /*
  * `ledger` may be NULL; nothing may have been applied to it since it was opened. Failures leave a
- * sentence, and rename nothing unless the disk fails.
+ * sentence, and rename nothing unless the disk fails. *end gets the last entry before any damage.
  *   STATUS_EXISTS    AUDIT_REPORT found an open segment that AUDIT_REPAIR would rename
  *   STATUS_CORRUPT   the log must not be used; nothing speaks against the ledger
  *   STATUS_NOT_FOUND the same, because a segment is missing; the term and the vote are intact
@@ -30,7 +30,8 @@ enum audit_mode {
  *   STATUS_IO, STATUS_NO_MEMORY
  */
 enum status MUST_CHECK audit_run(const struct datadir *dir, struct ledger *ledger,
-                                 enum audit_mode mode, char *error, size_t error_size);
+                                 enum audit_mode mode, struct consensus_end *end, char *error,
+                                 size_t error_size);
 
 /* The data directory of a stopped node, which an offline tool reads. */
 struct audit_source {

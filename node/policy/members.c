@@ -5,6 +5,7 @@
 #include "node/policy/members.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 
 static const struct members_node *node_of(const struct members_view *view, uint64_t raft_id)
 {
@@ -176,44 +177,51 @@ struct members_step members_next(const struct consensus_members *members,
     return step.is_due ? step : step_vote(members, view);
 }
 
-static bool is_voter(const struct consensus_voters *voters, uint32_t number)
+static bool is_present(const struct members_node *node)
 {
-    bool found = false;
-    for (uint32_t i = 0; i < voters->count; i++) {
-        found = found || consensus_number(voters->raft_ids[i]) == number;
-    }
-    return found;
+    return node != NULL && (node->reachable || node->can_rejoin);
 }
 
 /* An old incarnation never votes again, so every old quorum overlaps every new one. */
-struct members_forced members_force(const struct consensus_voters *voters,
+struct members_forced members_force(const struct consensus_members *members,
                                     const struct members_view *view)
 {
-    struct members_forced forced = {.voters = *voters};
+    struct members_forced forced = {.is_lossless = true};
+    struct consensus_voters *voters = &forced.voters;
     uint32_t up = 0;
     uint32_t gained = 0;
     uint32_t replaced = 0;
-    for (uint32_t i = 0; i < voters->count; i++) {
-        const struct members_node *node = node_of(view, voters->raft_ids[i]);
-        if (node != NULL && node->reachable && node->raft_id == voters->raft_ids[i]) {
+    for (uint32_t i = 0; i < members->count; i++) {
+        const uint64_t raft_id = members->list[i].raft_id;
+        const struct members_node *node = node_of(view, raft_id);
+        /* An absent non-voter may have been promoted since, and have committed entries. */
+        forced.is_lossless = forced.is_lossless && (is_present(node) || MUTANT("forces-too-early"));
+        if (members->list[i].role != MEMBER_VOTER) {
+            continue;
+        }
+        voters->raft_ids[voters->count++] = raft_id;
+        if (node != NULL && node->reachable && node->raft_id == raft_id) {
             up++;
-        } else if (node != NULL && (node->reachable ? node->stands_aside : node->can_rejoin)) {
-            forced.voters.raft_ids[i] = node->raft_id;
+        } else if (is_present(node) && (!node->reachable || node->stands_aside)) {
+            voters->raft_ids[voters->count - 1] = node->raft_id;
             replaced = node->reachable ? node->id : replaced;
             forced.awaits_rejoin = forced.awaits_rejoin || !node->reachable;
             gained++;
         } else {
-            forced.absent = consensus_number(voters->raft_ids[i]);
+            forced.absent = consensus_number(raft_id);
         }
     }
-    for (uint32_t i = 0; i < view->nodes_count && forced.voters.count % 2 == 0; i++) {
+    const bool has_quorum = up > voters->count / 2;
+    forced.is_lossless = forced.is_lossless && forced.absent == 0 && 2 * up == voters->count;
+    for (uint32_t i = 0; i < view->nodes_count && voters->count % 2 == 0; i++) {
         const struct members_node *node = &view->nodes[i];
-        if (node->reachable && node->stands_aside && !is_voter(voters, node->id)) {
-            forced.voters.raft_ids[forced.voters.count++] = node->raft_id;
+        if (node->reachable && node->stands_aside && voter_of(members, node->id) == NULL &&
+            !forced.is_lossless) {
+            voters->raft_ids[voters->count++] = node->raft_id;
             gained++;
         }
     }
-    const bool helps = up <= voters->count / 2 && up + gained > forced.voters.count / 2;
+    const bool helps = !has_quorum && up + gained > voters->count / 2;
     forced.absent = !helps ? 0 : forced.absent != 0 ? forced.absent : replaced;
     return forced;
 }

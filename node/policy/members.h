@@ -46,6 +46,7 @@ struct members_step members_next(const struct consensus_members *members,
 struct members_forced {
     struct consensus_voters voters;
     uint32_t absent;    /* an absent voter, or else a replaced one; 0: no change gives a quorum */
+    bool is_lossless;   /* every member runs, and every committed entry is on an intact disk */
     bool awaits_rejoin; /* `voters` still has an incarnation that is about to end */
 };
 
@@ -53,7 +54,7 @@ struct members_forced {
  * The change that gives the running nodes a quorum which they lack: new incarnations take the votes
  * of their old ones, and an even number of voters gains one.
  */
-struct members_forced members_force(const struct consensus_voters *voters,
+struct members_forced members_force(const struct consensus_members *members,
                                     const struct members_view *view);
 
 #endif

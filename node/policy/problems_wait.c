@@ -22,21 +22,22 @@ static int copy_wait_write(const struct cluster_node *node, char text[PROBLEM_TE
     const uint32_t absent = awaited_by(node);
     if (absent == 0) {
         return snprintf(text, PROBLEM_TEXT_BYTES,
-                        "node %u waits for node %u, whose data directory is a copy: stop node %u "
-                        "and run `payledgerd moved`",
-                        node->id, copied, copied);
+                        "node %u has no quorum: start all nodes, or run `payledgerd moved` on node "
+                        "%u if its copy of the data is current",
+                        node->id, copied);
     }
     if (absent == copied) {
         return snprintf(text, PROBLEM_TEXT_BYTES,
-                        "node %u waits for node %u, a copy: stop it and run `payledgerd moved`, or "
-                        "run `payledgerd proceed --without %u` on node %u and risk losing payments",
+                        "node %u waits for node %u: run `payledgerd moved` there if its copy is "
+                        "current, or `payledgerd proceed --without %u` on node %u and risk losing "
+                        "payments",
                         node->id, copied, copied, node->id);
     }
     return snprintf(
         text, PROBLEM_TEXT_BYTES,
-        "node %u waits for node %u: start it, run `payledgerd moved` on node %u, or run "
-        "`payledgerd proceed --without %u` on node %u and risk losing payments",
-        node->id, absent, copied, absent, node->id);
+        "node %u waits for node %u: start it, run `payledgerd moved` on node %u if its "
+        "copy is current, or risk losing payments with `payledgerd proceed --without %u`",
+        node->id, absent, copied, absent);
 }
 
 bool problems_vote_wait(const struct cluster_status *status, const struct cluster_node *node,

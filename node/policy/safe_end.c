@@ -64,6 +64,7 @@ static void presence_find(const struct log_reports *reports, struct safe_end *sa
     for (uint32_t i = 0; i < reports->others_count; i++) {
         const struct log_report *report = &reports->others[i];
         if (report->is_replaced) {
+            up += report->is_unaware && report->is_reachable;
             continue;
         }
         const bool counts = is_up(report, later(safe->longest_up, reports->own));

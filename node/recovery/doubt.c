@@ -18,8 +18,8 @@ static const char *const PART = "doubt";
 
 struct doubt {
     struct log_facts facts;
-    uint64_t term; /* these two are Raft's when it had loaded the log */
-    struct consensus_end end;
+    uint64_t term;            /* Raft's, when it had loaded the log */
+    struct consensus_end end; /* of the log at the start */
 };
 
 void doubt_open(struct node *node)
@@ -35,6 +35,11 @@ enum log_verdict doubt_verdict(const struct node *node)
 bool doubt_log_loads(const struct node *node)
 {
     return node->doubt->facts.files != FILES_DAMAGED;
+}
+
+struct consensus_end doubt_log_end(const struct node *node)
+{
+    return node->doubt->end;
 }
 
 static enum log_doubt marker_read(const struct node *node)
@@ -100,7 +105,7 @@ enum status doubt_audit(struct node *node)
     }
     char error[DATADIR_ERROR_BYTES];
     const enum status audit =
-        audit_run(node->dir, node->ledger, AUDIT_REPAIR, error, sizeof(error));
+        audit_run(node->dir, node->ledger, AUDIT_REPAIR, &node->doubt->end, error, sizeof(error));
     if (audit == STATUS_IO || audit == STATUS_NO_MEMORY) {
         log_error(PART, "%s", error);
         return audit;

@@ -2,6 +2,7 @@
  * A node that has rejoined, or must rejoin, gets its vote from a leader. If a voter is absent too,
  * there is no quorum to elect one. On the operator's command, the node with the longest reachable
  * log then gives the vote itself (members_force). Entries that only absent nodes have are lost.
+ * Where nothing can be lost, as when one of two voters has a new disk, it needs no command.
  */
 #include "node/recovery/recovery.h"
 
@@ -12,7 +13,7 @@
 static const char *const PART = "members";
 
 struct promote {
-    struct members_forced plan; /* absent 0: this node can force nothing */
+    struct members_forced plan; /* {0}: this node can force nothing */
     uint64_t since_ns;          /* the plan has been possible since then */
 };
 
@@ -64,38 +65,55 @@ static struct members_forced plan_make(const struct node *node, uint64_t now_ns)
                                   .stands_aside = peer->log.stands_aside,
                                   .can_rejoin = can_rejoin(node, peer)};
     }
-    const struct consensus_voters voters = consensus_voters(node->consensus);
-    return members_force(&voters, &view);
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    return members_force(&members, &view);
+}
+
+static bool has_lasted(const struct node *node, uint64_t ms)
+{
+    return clock_monotonic_ns(node->clock) - node->promote->since_ns >= ms * 1000000;
+}
+
+/* The original of a copy may still be sound, and `moved` would keep its vote. */
+static bool needs_no_command(const struct node *node)
+{
+    return node->promote->plan.is_lossless && rejoin_copy(node) == 0;
 }
 
 uint32_t promote_awaited(const struct node *node)
 {
-    const struct promote *promote = node->promote;
-    const uint64_t waited_ms = (clock_monotonic_ns(node->clock) - promote->since_ns) / 1000000;
-    return waited_ms >= RESUME_AFTER_MS && waiver_node(node) == 0 ? promote->plan.absent : 0;
+    const bool waits = waiver_node(node) == 0 && !needs_no_command(node);
+    return waits && has_lasted(node, RESUME_AFTER_MS) ? node->promote->plan.absent : 0;
 }
 
-/* The permission must be for an absent voter, and not for a node that the plan counts on. */
-static bool is_commanded(struct node *node, uint64_t now_ns)
+/* A permission must be for an absent voter, and not for a node that the plan counts on. */
+static bool is_due(struct node *node, uint64_t now_ns)
 {
+    if (needs_no_command(node)) {
+        return has_lasted(node, RESUME_AFTER_MS);
+    }
     const struct peer_state *peer = node_peer(node, waiver_node(node));
     const uint32_t absent = node->promote->plan.absent;
-    return absent != 0 && peer != NULL &&
-           (peer->id == absent || (!peer_reachable(peer, now_ns) && !can_rejoin(node, peer))) &&
-           now_ns - node->promote->since_ns >= (uint64_t)PEER_SILENT_MS * 1000000;
+    return absent != 0 && peer != NULL && has_lasted(node, PEER_SILENT_MS) &&
+           (peer->id == absent || (!peer_reachable(peer, now_ns) && !can_rejoin(node, peer)));
 }
 
 bool promote_admits(struct node *node, const struct peer_state *asker)
 {
-    return can_rejoin(node, asker) && is_commanded(node, clock_monotonic_ns(node->clock));
+    return can_rejoin(node, asker) && is_due(node, clock_monotonic_ns(node->clock));
 }
 
 void promote_tick(struct node *node, uint64_t now_ns)
 {
     struct promote *promote = node->promote;
-    promote->since_ns = promote->plan.absent != 0 ? promote->since_ns : now_ns;
+    const struct members_forced before = promote->plan;
     promote->plan = plan_make(node, now_ns);
-    if (!is_commanded(node, now_ns) || promote->plan.awaits_rejoin) {
+    if (before.is_lossless != promote->plan.is_lossless ||
+        (before.absent == 0 && !before.is_lossless)) {
+        promote->since_ns = now_ns;
+    }
+    if (!is_due(node, now_ns) || promote->plan.awaits_rejoin) {
         return;
     }
     uint64_t term = consensus_term(node->consensus);
@@ -107,11 +125,17 @@ void promote_tick(struct node *node, uint64_t now_ns)
             term = peer->status.term > term ? peer->status.term : term;
         }
     }
-    if (consensus_force_voters(node->consensus, &promote->plan.voters, heard, term)) {
+    if (!consensus_force_voters(node->consensus, &promote->plan.voters, heard, term)) {
+        return;
+    }
+    if (needs_no_command(node)) {
+        log_warn(PART, "half of the voters have lost their disks, and the others have every entry: "
+                       "the new disks get their votes without a leader");
+    } else {
         log_warn(PART,
                  "going on without node %u: the running nodes get their votes without a leader. "
                  "Payments that only absent nodes and replaced disks had are lost",
                  waiver_node(node));
-        promote->plan.absent = 0;
     }
+    promote->plan = (struct members_forced){0};
 }

@@ -18,6 +18,8 @@ void told_send(struct node *node, const struct peer_state *peer);
 void told_on_log(struct node *node, uint32_t peer, const struct link_log *told);
 /* may_hear of consensus; its data is the node. */
 bool told_may_hear(void *data, uint32_t peer);
+/* True also of a peer that stands aside only because its log lacks its promotion. */
+bool told_can_vote(const struct peer_state *peer);
 /* may_stand of consensus; its data is the node. */
 bool told_may_stand(void *data);
 /* on_cut of consensus; its data is the node. */
@@ -91,6 +93,8 @@ struct rejoin_answer rejoin_answer(struct node *node, uint32_t id, const struct 
 const struct rejoin_ask *rejoin_ask_of(const struct node *node, const struct peer_state *peer);
 /* A peer that has asked with a copied data directory, and has not taken part since; or 0. */
 uint32_t rejoin_copy(const struct node *node);
+/* The same, but only if the copy's log ends after `end`. */
+uint32_t rejoin_copy_after(const struct node *node, struct consensus_end end);
 
 /* ---- promote.c */
 void promote_open(struct node *node);
@@ -224,6 +228,8 @@ enum log_verdict doubt_verdict(const struct node *node);
 enum log_verdict doubt_verdict_if(const struct node *node, uint64_t remembered_term);
 /* False if libraft or the audit has found a segment corrupt or missing. */
 bool doubt_log_loads(const struct node *node);
+/* Where the log ended at the start, as far as it could be read. */
+struct consensus_end doubt_log_end(const struct node *node);
 /* Up to this raft index the log had what was applied: raft may never cut it there. */
 uint64_t doubt_applied_index(struct node *node);
 /* Records a verdict that was reached at run time, and restarts into quarantine. */

@@ -23,6 +23,7 @@ struct rejoin_ask rejoin_ask_make(struct node *node)
     assert(verdict >= VERDICT_RESUME);
     struct rejoin_ask ask = {.index = node->opened_index,
                              .flags = verdict == VERDICT_COPY ? ASKER_IS_COPY : ASKER_IS_FAULTY};
+    ask.copy_end = verdict == VERDICT_COPY ? doubt_log_end(node) : (struct consensus_end){0};
     bool lacks_members = false;
     ask.term = verdict == VERDICT_RESUME ? resume_term(node, &lacks_members) : 0;
     ask.flags |=
@@ -69,6 +70,16 @@ uint32_t rejoin_copy(const struct node *node)
 {
     for (uint32_t i = 0; i < node->peers_count; i++) {
         if ((node->peers[i].log.ask.flags & ASKER_IS_COPY) != 0) {
+            return node->peers[i].id;
+        }
+    }
+    return 0;
+}
+
+uint32_t rejoin_copy_after(const struct node *node, struct consensus_end end)
+{
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        if (consensus_end_before(&end, &node->peers[i].log.ask.copy_end)) {
             return node->peers[i].id;
         }
     }

@@ -14,14 +14,6 @@
 
 static const char *const PART = "doubt";
 
-/* A node that has not learned of its promotion stands aside too, but its disk is sound. */
-static bool can_vote(const struct peer_state *peer)
-{
-    const struct link_status *status = &peer->status;
-    return !peer->log.stands_aside ||
-           (status->counters_count > METRIC_TAKES_PART && status->counters[METRIC_TAKES_PART] == 1);
-}
-
 struct resume_need resume_need(const struct node *node, uint32_t faulty)
 {
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
@@ -40,7 +32,7 @@ struct resume_need resume_need(const struct node *node, uint32_t faulty)
         if (peer->is_guest || peer->id == faulty) {
             continue;
         }
-        if (is_up && can_vote(peer)) {
+        if (is_up && told_can_vote(peer)) {
             others++;
         } else if (need.absent == 0 || !peer->log.stands_aside) {
             need.absent = peer->id;

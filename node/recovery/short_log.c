@@ -32,6 +32,7 @@ struct short_log {
     uint32_t cut_off_ms;         /* for which this node has heard no quorum, up to PEER_SILENT_MS */
     struct short_log_wait wait;
     bool is_covered;        /* a reachable voter's log reaches `safe` */
+    bool awaits_copy;       /* a copied data directory has a longer log than any reachable voter */
     bool needs_term;        /* the peers are asked to enter a term above `term` */
     bool is_commanded;      /* the operator has ended the wait */
     bool proceeds;          /* the node goes by the reachable voters, and has logged that */
@@ -158,15 +159,16 @@ static struct log_report report_of(const struct node *node, const struct peer_st
 {
     const struct peer_log *log = &peer->log;
     const struct link_status *status = &peer->status;
-    struct log_report report = {.id = peer->id,
-                                .end = log->end,
-                                .led = log->led,
-                                .term = log->term,
-                                .is_reachable =
-                                    peer_reachable(peer, now_ns) && peer->id != waiver_node(node),
-                                .is_cut_off = log->is_cut_off && !MUTANT("cut-off-awaited"),
-                                .is_replaced = log->stands_aside,
-                                .is_earlier = log->run != 0 && log->term == 0};
+    struct log_report report = {
+        .id = peer->id,
+        .end = log->end,
+        .led = log->led,
+        .term = log->term,
+        .is_reachable = peer_reachable(peer, now_ns) && peer->id != waiver_node(node),
+        .is_cut_off = log->is_cut_off && !MUTANT("cut-off-awaited"),
+        .is_replaced = log->stands_aside,
+        .is_unaware = log->raft_id == raft_id && told_can_vote(peer) && !MUTANT("unaware-not-up"),
+        .is_earlier = log->run != 0 && log->term == 0};
     if (!report.is_earlier) {
         return report;
     }
@@ -259,7 +261,7 @@ static uint64_t wait_ms(const struct node *node)
 {
     const struct short_log *state = node->short_log;
     const uint64_t seconds = node->config->peer_wait_seconds;
-    if (state->is_torn || rejoin_copy(node) != 0 ||
+    if (state->is_torn || state->awaits_copy ||
         (state->stop == LAST_STOP_MACHINE && seconds == 0)) {
         return UINT64_MAX;
     }
@@ -328,7 +330,11 @@ static void restriction_tick(struct node *node, const struct safe_end *found, ui
     state->needs_term = is_stuck && found->needs_term;
     const bool is_blocked = is_stuck && found->absent != 0 &&
                             (found->has_quorum || newer_voter_has_quorum(node, now_ns));
-    const uint32_t awaited = found->absent != 0 ? found->absent : found->slowest;
+    const struct consensus_end stored = consensus_stored_end(node->consensus);
+    const bool may_lead = !consensus_end_before(&stored, &found->longest_up);
+    const uint32_t copy = rejoin_copy_after(node, may_lead ? stored : found->longest_up);
+    state->awaits_copy = copy != 0;
+    const uint32_t awaited = copy != 0 ? copy : found->absent != 0 ? found->absent : found->slowest;
     const bool proceeds = wait_tick(node, is_leaderless, is_blocked, now_ns / 1000000);
     if (proceeds && !state->proceeds) {
         log_warn(PART,
@@ -337,11 +343,8 @@ static void restriction_tick(struct node *node, const struct safe_end *found, ui
                  waiver_node(node) != 0 ? waiver_node(node) : awaited);
     }
     state->proceeds = proceeds;
-    const struct consensus_end stored = consensus_stored_end(node->consensus);
-    const struct consensus_end floor = proceeds ? found->longest_up : state->safe;
-    const bool may_lead = !consensus_end_before(&stored, &floor);
-    assert(proceeds || !may_lead);
-    consensus_restrict_vote(node->consensus, may_lead ? (struct consensus_end){0} : floor);
+    const struct consensus_end floor = may_lead ? (struct consensus_end){0} : found->longest_up;
+    consensus_restrict_vote(node->consensus, proceeds ? floor : state->safe);
     const bool is_named = is_blocked || state->leaderless_ms >= WAIT_NAMED_MS;
     state->wait = (struct short_log_wait){.awaited = is_named && !proceeds ? awaited : 0,
                                           .blocks = is_blocked && !proceeds};

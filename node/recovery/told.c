@@ -137,6 +137,13 @@ bool told_may_hear(void *data, uint32_t id)
     return (peer != NULL && peer->log.judged) || MUTANT("votes-unheard");
 }
 
+bool told_can_vote(const struct peer_state *peer)
+{
+    const struct link_status *status = &peer->status;
+    return !peer->log.stands_aside ||
+           (status->counters_count > METRIC_TAKES_PART && status->counters[METRIC_TAKES_PART] == 1);
+}
+
 bool told_may_stand(void *data)
 {
     const struct node *node = data;

@@ -31,7 +31,8 @@
  * Or, by a quarantined node (rejoin.c):
  *
  *   asker -> server     u32 magic, u64 raft index of its ledger, u64 stored term if it can
- *                       resume (resume.c), u32 enum asker_flag (zero up to release 0.4.0)
+ *                       resume (resume.c), u8 enum asker_flag, u24 zero; a copy has the term of
+ *                       its last entry instead, and in the u24 how far that is after the ledger
  *   server -> asker     u8 verdict (2: rejoin; 3: this node hears another process of the asker;
  *                       9 and 10: resume; 5: none); after 9 and 10 u64 term of its entry at that
  *                       index, or 0; after 10 u32 size and its file `members`, padded with zeros
@@ -41,7 +42,7 @@
 #ifndef NODE_COPY_FORM_H
 #define NODE_COPY_FORM_H
 
-#include <stdint.h>
+#include "consensus/consensus.h"
 
 enum {
     COPY_MAGIC = 0x50594350,          /* "PCYP": from any node */
@@ -122,9 +123,10 @@ enum asker_flag {
 };
 
 struct rejoin_ask {
-    uint64_t index; /* of the asker's ledger */
-    uint64_t term;  /* its stored term once it asks to resume, or else 0 */
-    uint32_t flags; /* enum asker_flag */
+    uint64_t index;                /* of the asker's ledger */
+    uint64_t term;                 /* its stored term once it asks to resume, or else 0 */
+    uint32_t flags;                /* enum asker_flag */
+    struct consensus_end copy_end; /* of a copy's log; else {0} */
 };
 
 #endif

@@ -153,7 +153,8 @@ static enum exit_status files_check(const struct datadir *dir, struct audit_sour
                        source.data);
         return mode == AUDIT_REPORT ? EXIT_DATA : EXIT_DONE;
     }
-    const enum status status = audit_run(dir, source.ledger, mode, what, sizeof(what));
+    const enum status status =
+        audit_run(dir, source.ledger, mode, &(struct consensus_end){0}, what, sizeof(what));
     if (status == STATUS_OK) {
         (void)snprintf(error, error_size,
                        "%s: its log cannot be used: %s. Its ledger is %sat seq %llu", source.data,

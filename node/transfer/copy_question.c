@@ -1,6 +1,29 @@
 /* Decides when a peer has answered, or will not. */
 #include "node/transfer/copy_question.h"
 
+enum { AHEAD_MAX = 0xffffff };
+
+void copy_rejoin_put(uint8_t bytes[COPY_ASK_BYTES], const struct rejoin_ask *ask)
+{
+    const uint64_t ahead = ask->copy_end.index > ask->index ? ask->copy_end.index - ask->index : 0;
+    put_u32(bytes, COPY_MAGIC_LEADS);
+    put_u64(bytes + 4, ask->index);
+    put_u64(bytes + 12, (ask->flags & ASKER_IS_COPY) != 0 ? ask->copy_end.term : ask->term);
+    put_u32(bytes + 20, (uint32_t)(ahead < AHEAD_MAX ? ahead : AHEAD_MAX) << 8 | ask->flags);
+}
+
+struct rejoin_ask copy_rejoin_get(const uint8_t bytes[COPY_ASK_BYTES])
+{
+    struct rejoin_ask ask = {.index = get_u64(bytes + 4), .flags = bytes[20]};
+    if ((ask.flags & ASKER_IS_COPY) != 0) {
+        ask.copy_end =
+            (struct consensus_end){get_u64(bytes + 12), ask.index + (get_u32(bytes + 20) >> 8)};
+    } else {
+        ask.term = get_u64(bytes + 12);
+    }
+    return ask;
+}
+
 size_t copy_answer_bytes(uint8_t verdict)
 {
     return verdict == COPY_NOT_REACHED || verdict == COPY_AHEAD ? COPY_BEHIND_BYTES

@@ -20,6 +20,10 @@ struct copy_question {
     bool ended;
 };
 
+void copy_rejoin_put(uint8_t bytes[COPY_ASK_BYTES], const struct rejoin_ask *ask);
+/* A copy's log that ends before its ledger reads as one that ends there. */
+struct rejoin_ask copy_rejoin_get(const uint8_t bytes[COPY_ASK_BYTES]);
+
 /* The size of an answer that begins with this verdict. */
 size_t copy_answer_bytes(uint8_t verdict);
 

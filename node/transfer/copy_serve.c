@@ -107,9 +107,7 @@ static void copy_begin(struct copy_job *copy)
 
 static void rejoin_asked(struct copy_job *copy)
 {
-    const uint8_t *bytes = copy->ask.data;
-    const struct rejoin_ask ask = {
-        .index = get_u64(bytes + 4), .term = get_u64(bytes + 12), .flags = get_u32(bytes + 20)};
+    const struct rejoin_ask ask = copy_rejoin_get(copy->ask.data);
     const struct rejoin_answer answer = rejoin_answer(copy->owner, copy->peer, &ask);
     uint8_t out[COPY_MEMBERS_BYTES] = {(uint8_t)answer.verdict};
     put_u64(out + 1, answer.term);

@@ -9,6 +9,7 @@ import subprocess
 from book import check_cluster
 from cluster import slow, wait_until
 from harness import Skip, case
+from node_logs import logged
 from preload import preloaded
 from releases import CONFIG, SECOND, check_answers, daemon, unpacked
 
@@ -116,3 +117,16 @@ async def a_part_that_is_a_mount_is_rejected_by_name(run):
     for words in (["format"], ["join"], ["restore", "--from", f"{cluster.dir}/old/backup"]):
         check_rejected(new, mounted(path, path), 1, "ledger", *words)
     assert os.listdir(new.data_dir(1)) == ["ledger"]
+
+
+@case(60)
+async def check_accepts_a_node_that_was_killed_during_its_first_start(run):
+    cluster = run.cluster(nodes=1)
+    cluster.format()
+    library = preloaded(run, cluster, "tests/cluster/stalled_sync.c")
+    cluster.start(1, env={"LD_PRELOAD": library, "PAYLEDGER_TEST_STALL": "node1/ledger/data.mdb"})
+    await logged(cluster, 1, "stalled\n")
+    cluster.kill(1)
+    assert cluster.check_failure(1) is None
+    cluster.start(1)
+    await cluster.wait_leader()

@@ -73,7 +73,8 @@ async def a_node_that_waits_learns_of_others_by_a_reload(run):
     await logged(cluster, 3, "state transfer from node 4")
     cluster.write_config(path=path)
     cluster.signal(3, signal.SIGHUP)
-    await logged(cluster, 3, "needs a restart: until then, node 1 is not used")
+    await logged(cluster, 3, "restarting, because cluster.conf names other nodes")
+    await logged(cluster, 3, "the transferred ledger is intact")
 
 
 @case(30)

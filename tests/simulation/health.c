@@ -8,6 +8,18 @@ enum { TERMS_MAX = 1 << 16 };
 
 static uint32_t leaders[TERMS_MAX]; /* by term */
 
+static void change_watch(const struct process *process)
+{
+    const struct raft *raft = process->consensus->raft;
+    const raft_index index = raft->configuration_uncommitted_index;
+    if (raft->state == RAFT_LEADER && index > raft->commit_index + 1 &&
+        consensus_term_at(process->consensus, index) == raft->current_term &&
+        members_voters(&raft->configuration).count !=
+            members_voters(&raft->configuration_committed).count) {
+        world_fail("node %u changes the voters before its log is committed", process->id);
+    }
+}
+
 void health_watch(struct process *process, struct oracle_figures *figures)
 {
     const struct metrics *metrics = &process->node->metrics;
@@ -27,6 +39,7 @@ void health_watch(struct process *process, struct oracle_figures *figures)
                        (unsigned long long)term);
         }
     }
+    change_watch(process);
     if (stale_begun()) {
         return;
     }

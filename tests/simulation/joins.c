@@ -156,16 +156,20 @@ static void wish_run(void *data)
     world_after(LOOK_MS * MILLISECONDS, NULL, wish_run, NULL);
 }
 
+void joins_two_go(const struct process *one, const struct process *other)
+{
+    joins.count++;
+    joins.wish =
+        (struct members_wish){.want = MEMBERS_REMOVE, .count = 2, .nodes = {one->id, other->id}};
+    world_note("two go", one->id, other->id);
+    wish_run(NULL);
+}
+
 static void two_go(void)
 {
     const uint32_t first = (uint32_t)dice_below(&joins.dice, processes_count);
-    const uint32_t second =
-        (first + 1 + (uint32_t)dice_below(&joins.dice, processes_count - 1)) % processes_count;
-    joins.count++;
-    joins.wish =
-        (struct members_wish){.want = MEMBERS_REMOVE, .count = 2, .nodes = {first + 1, second + 1}};
-    world_note("two go", first + 1, second + 1);
-    wish_run(NULL);
+    const uint32_t step = 1 + (uint32_t)dice_below(&joins.dice, processes_count - 1);
+    joins_two_go(&processes[first], &processes[(first + step) % processes_count]);
 }
 
 static void join_run(void *data)

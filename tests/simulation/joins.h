@@ -23,6 +23,9 @@ bool joins_removed(const struct process *process);
 /* The process ends, and starts on an empty disk as `payledgerd join` makes it. */
 void joins_replace(struct process *process);
 
+/* The leader is asked to remove these two, and afterwards to add them with new disks. */
+void joins_two_go(const struct process *one, const struct process *other);
+
 /* The running process has become another incarnation, with the ledger that it has. */
 void joins_renew(struct process *process);
 

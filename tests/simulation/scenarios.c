@@ -9,6 +9,7 @@
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/process.h"
+#include "tests/simulation/resizes.h"
 #include "tests/simulation/short_logs.h"
 #include "tests/simulation/steps.h"
 #include "tests/simulation/times.h"
@@ -397,6 +398,11 @@ static const struct scenario {
                  {"torn-tail", 3, short_logs_torn_tail},
                  {"lost-promotion", 3, short_logs_lost_promotion},
                  {"cut-off-holder", 5, short_logs_cut_off_holder},
+                 {"unsent-promotion", 3, resizes_unsent_promotion},
+                 {"unheard-promotion", 3, resizes_unheard_promotion},
+                 {"half-lost", 3, resizes_half_lost},
+                 {"lost-removal", 3, resizes_lost_removal},
+                 {"outdated-voters", 3, resizes_outdated_voters},
                  {"round-trips", 3, failovers_round_trips},
                  {"deep-pipeline", 3, failovers_deep_pipeline},
                  {"dead-leader", 3, failovers_dead_leader},

@@ -268,17 +268,32 @@ static void a_forced_change_must_give_a_quorum_that_is_lacking(void **state)
 {
     (void)state;
     struct world world = world_of(3);
-    const struct consensus_voters three = {{1, 2, 3}, 3};
     becomes(&world, LIFE(2));
     world.view.nodes[1].stands_aside = true;
-    assert_int_equal(members_force(&three, &world.view).absent, 0);
+    assert_int_equal(members_force(&world.members, &world.view).absent, 0);
     world.view.nodes[2].reachable = false;
-    struct members_forced forced = members_force(&three, &world.view);
-    assert_true(forced.absent == 3 && forced.voters.raft_ids[1] == LIFE(2));
-    forced = members_force(&(struct consensus_voters){{1, 3}, 2}, &world.view);
-    assert_true(forced.absent == 3 && forced.voters.raft_ids[2] == LIFE(2));
+    struct members_forced forced = members_force(&world.members, &world.view);
+    assert_true(forced.absent == 3 && forced.voters.raft_ids[1] == LIFE(2) && !forced.is_lossless);
     world.view.nodes[1].stands_aside = false; /* an old disk, whose successor may be voting */
-    assert_int_equal(members_force(&three, &world.view).absent, 0);
+    assert_int_equal(members_force(&world.members, &world.view).absent, 0);
+    world.view.nodes[1].stands_aside = true;
+    world.members.list[1] = (struct consensus_member){.raft_id = LIFE(2), .role = MEMBER_STANDBY};
+    forced = members_force(&world.members, &world.view);
+    assert_true(forced.absent == 3 && forced.voters.raft_ids[2] == LIFE(2));
+}
+
+static void one_of_two_voters_has_every_entry_unless_a_member_is_absent(void **state)
+{
+    (void)state;
+    struct world world = world_of(2);
+    member(&world, 3, MEMBER_STANDBY);
+    assert_false(members_force(&world.members, &world.view).is_lossless);
+    becomes(&world, LIFE(2));
+    world.view.nodes[1].stands_aside = world.view.nodes[2].stands_aside = true;
+    const struct members_forced forced = members_force(&world.members, &world.view);
+    assert_true(forced.is_lossless && forced.voters.count == 2);
+    world.view.nodes[2].reachable = false;
+    assert_false(members_force(&world.members, &world.view).is_lossless);
 }
 
 int main(void)
@@ -286,6 +301,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_voters_stay_until_one_that_stays_has_a_vote),
         cmocka_unit_test(a_forced_change_must_give_a_quorum_that_is_lacking),
+        cmocka_unit_test(one_of_two_voters_has_every_entry_unless_a_member_is_absent),
         cmocka_unit_test(who_is_as_he_was_changes_nothing),
         cmocka_unit_test(a_new_life_takes_the_place_of_the_old_one),
         cmocka_unit_test(an_old_life_that_still_speaks_is_not_replaced),

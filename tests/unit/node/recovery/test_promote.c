@@ -13,11 +13,12 @@ enum { TERM = 3, OWN = 50 };
 static struct consensus_voters forced;
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker requires these names */
-struct consensus_voters __wrap_consensus_voters(const struct consensus *consensus);
-struct consensus_voters __wrap_consensus_voters(const struct consensus *consensus)
+void __wrap_consensus_members(const struct consensus *consensus, struct consensus_members *members);
+void __wrap_consensus_members(const struct consensus *consensus, struct consensus_members *members)
 {
     (void)consensus;
-    return (struct consensus_voters){{1, 2, 3}, 3};
+    *members = (struct consensus_members){.list = {{.raft_id = 1}, {.raft_id = 2}, {.raft_id = 3}},
+                                          .count = 3};
 }
 
 bool __wrap_consensus_force_voters(struct consensus *consensus,

@@ -1,6 +1,7 @@
 /* What a node answers to a quarantined peer, and what it then thinks of that peer. */
 #include "node/cluster/cluster.h"
 #include "node/recovery/recovery.h"
+#include "node/transfer/copy_question.h"
 
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
@@ -64,6 +65,19 @@ static void only_a_faulty_node_is_no_longer_awaited(void **state)
     assert_true(log->stands_aside);
 }
 
+static void a_copy_tells_where_its_log_ends(void **state)
+{
+    struct node *node = &((struct node_rig *)*state)->node;
+    uint8_t bytes[COPY_ASK_BYTES];
+    copy_rejoin_put(bytes,
+                    &(struct rejoin_ask){.index = 40, .flags = ASKER_IS_COPY, .copy_end = {3, 50}});
+    const struct rejoin_ask ask = copy_rejoin_get(bytes);
+    assert_int_equal(rejoin_answer(node, 3, &ask).verdict, COPY_DENIED);
+    assert_false(node_peer(node, 3)->log.stands_aside);
+    assert_int_equal(rejoin_copy_after(node, (struct consensus_end){3, 49}), 3);
+    assert_int_equal(rejoin_copy_after(node, (struct consensus_end){3, 50}), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
 
 int main(void)
@@ -72,6 +86,7 @@ int main(void)
         TEST(a_rejoin_needs_a_leader_that_can_do_without_the_node),
         TEST(a_log_is_kept_until_a_quorum_has_what_it_acknowledged),
         TEST(only_a_faulty_node_is_no_longer_awaited),
+        TEST(a_copy_tells_where_its_log_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,147 @@
+#include "tests/simulation/resizes.h"
+
+#include "tests/simulation/joins.h"
+#include "tests/simulation/oracle.h"
+#include "tests/simulation/steps.h"
+
+static struct process *begin_without_snapshots(void)
+{
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].config.snapshot_bytes = RAFT_SNAPSHOT_BYTES;
+    }
+    return begin();
+}
+
+/* Runs until the node has this many voters in memory, and not one step further. */
+static void voters_await(const struct process *process, uint32_t count)
+{
+    const uint64_t end_ns = world.now_ns + WAIT_S * SECONDS;
+    while (!process_serves(process) || consensus_voters(process->consensus).count != count) {
+        if (world.now_ns >= end_ns || !world_step()) {
+            world_fail("scenario: node %u never has %u voters", process->id, count);
+        }
+    }
+}
+
+static void pay_one(struct process *process)
+{
+    const uint64_t before = oracle_seq();
+    for (uint32_t i = 0; oracle_seq() == before; i++) {
+        if (i == 1000) {
+            world_fail("scenario: node %u does not pay", process->id);
+        }
+        (void)clients_pay(process);
+        pass(5 * MILLISECONDS);
+    }
+}
+
+/* Replaces a follower's disk, and returns that node when the leader proposes its vote. */
+static struct process *promotion_begin(struct process *leader)
+{
+    struct process *fresh = other_than(bit(leader));
+    joins_replace(fresh);
+    voters_await(leader, 2);
+    voters_await(leader, 3);
+    return fresh;
+}
+
+/* Only the leader's own disk gets the promotion. The new node must not keep following it. */
+void resizes_unsent_promotion(struct dice *dice)
+{
+    struct process *leader = begin_without_snapshots();
+    (void)promotion_begin(leader);
+    only_among(ALL & ~bit(leader));
+    pass(dice_between(dice, 50, 300) * MILLISECONDS);
+    kill_one(leader);
+    pass(3 * SECONDS);
+    wire_heal();
+    revive(leader);
+    pay_one(leader_of(ALL));
+}
+
+/* The leader goes for good. The new node does not know its vote, but is needed for the quorum. */
+void resizes_unheard_promotion(struct dice *dice)
+{
+    struct process *leader = begin_without_snapshots();
+    struct process *fresh = promotion_begin(leader);
+    struct process *third = other_than(bit(leader) | bit(fresh));
+    only_among(ALL & ~bit(fresh));
+    pass(dice_between(dice, 50, 300) * MILLISECONDS);
+    kill_one(leader);
+    kill_one(third);
+    wire_heal();
+    revive(third);
+    pay_one(leader_of(ALL & ~bit(leader)));
+    revive(leader);
+}
+
+/* Of the two voters in the middle of a replacement, one loses its disk. All nodes run. */
+void resizes_half_lost(struct dice *dice)
+{
+    struct process *leader = begin_without_snapshots();
+    struct process *fresh = other_than(bit(leader));
+    struct process *third = other_than(bit(leader) | bit(fresh));
+    joins_replace(fresh);
+    voters_await(leader, 2);
+    only_among(ALL & ~bit(fresh));
+    pass(dice_between(dice, 20, 600) * MILLISECONDS);
+    joins_replace(third);
+    pass(3 * SECONDS);
+    wire_heal();
+    pay_one(leader_of(ALL));
+}
+
+/*
+ * Two followers commit a payment that the leader's disk misses. One of them is being removed, and
+ * the other loses the payment with that change. The remaining voters must wait for the first.
+ */
+void resizes_lost_removal(struct dice *dice)
+{
+    struct process *leader = begin_without_snapshots();
+    struct process *leaving = other_than(bit(leader));
+    struct process *faulty = other_than(bit(leader) | bit(leaving));
+    pay_one(leader);
+    leader->disk.hangs = true;
+    const raft_index stored = disk_last(&leader->disk);
+    pay_one(leader);
+    joins_two_go(leaving, faulty);
+    voters_await(faulty, 2);
+    const raft_index written = ledger_written(faulty->node->ledger).index;
+    for (uint32_t i = 0; i < processes_count; i++) {
+        kill_one(&processes[i]);
+        processes[i].config.peer_wait_seconds = 0;
+    }
+    leader->disk.hangs = false;
+    disk_cut(&leader->disk, stored);
+    disk_cut(&faulty->disk, written > stored ? written : stored);
+    faulty->rotten = true;
+    revive(leader);
+    revive(faulty);
+    pass(dice_between(dice, 3, 6) * SECONDS);
+    if (process_leader() != NULL) {
+        world_fail("scenario: node %u helped to elect a leader after a lost removal", faulty->id);
+    }
+    revive(leaving);
+    pay_one(leader_of(ALL));
+}
+
+/* By its own list a node with a short log is not needed. The leader's last change needs it. */
+void resizes_outdated_voters(struct dice *dice)
+{
+    struct process *leader = begin_without_snapshots();
+    struct process *leaving = other_than(bit(leader));
+    struct process *faulty = other_than(bit(leader) | bit(leaving));
+    pay_one(leader);
+    pass(dice_between(dice, 10, 30) * MILLISECONDS);
+    only_among(ALL & ~bit(faulty));
+    joins_two_go(leaving, faulty);
+    voters_await(leader, 2);
+    const raft_index written = ledger_written(faulty->node->ledger).index;
+    kill_one(faulty);
+    disk_cut(&faulty->disk, written);
+    faulty->rotten = true;
+    pass(3 * SECONDS);
+    wire_heal();
+    revive(faulty);
+    pay_one(leader_of(ALL));
+}

@@ -1,0 +1,13 @@
+/* Scenarios in which nodes crash while the voters change. Each needs three nodes. */
+#ifndef TESTS_SIMULATION_RESIZES_H
+#define TESTS_SIMULATION_RESIZES_H
+
+#include "tests/simulation/world.h"
+
+void resizes_unsent_promotion(struct dice *dice);
+void resizes_unheard_promotion(struct dice *dice);
+void resizes_half_lost(struct dice *dice);
+void resizes_lost_removal(struct dice *dice);
+void resizes_outdated_voters(struct dice *dice);
+
+#endif
