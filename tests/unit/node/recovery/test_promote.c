@@ -65,11 +65,14 @@ static void only_the_operator_gives_a_vote_without_a_leader(void **state)
 static void a_longer_log_or_ledger_is_never_overruled(void **state)
 {
     struct node_rig *rig = *state;
+    rig->node.leader = 0;
     waiver_grant(&rig->node, 3);
     wait_beside(rig, OWN + 1, 0);
     assert_int_equal(forced.count, 0);
     wait_beside(rig, 1, OWN + 1);
     assert_int_equal(forced.count, 0);
+    wait_beside(rig, 1, 1);
+    assert_int_equal(forced.count, 3);
 }
 
 static void the_permission_lapses_when_the_node_returns(void **state)
