@@ -86,7 +86,7 @@ class Ending:
         if not gone:  # only the operator knows that the original of a copy does not run
             return without in voteless and bool(world.rejoining)
         if checks.may_lack_quorum(possible, voteless | {gone.number}):
-            return without in voteless | {gone.number}
+            return without in voteless or world.machines[without - 1] not in world.present()
         faults = [fault for fault in world.unrepaired() if fault.node != gone.number]
         return without == gone.number and any(
             checks.may_wait(problem, len(voters), faults, len(world.rejoining - {gone}))
@@ -136,12 +136,25 @@ class Ending:
             pause_s = 1
         self.help_at = world.now() + pause_s
 
+    async def _only_outdated_survivors(self, absent: set[int]) -> bool:
+        """Whether a disk is lost, and all remaining voters have missed a shrink."""
+        world, voteless = self.world, self._voteless()
+        if not any(fault.kind == "lost-disk" for fault in world.unrepaired()) or \
+                not checks.may_lack_quorum(self._possible_voters(), absent | voteless):
+            return False
+        members = {node.number for node in world.nodes}
+        statuses = [await node.result("cluster.status") for node in world.core
+                    if node.number not in absent | voteless]
+        return all(any(row["votes"] and row["id"] not in members for row in status.get("nodes", ()))
+                   for status in statuses)
+
     async def _quorum_pays(self, gone: Machine) -> bool:
         world = self.world
         if await self.payer.pay():
             return True
         absent = {node.number for node in (gone, *world.stranded)}
-        if checks.may_lack_quorum(self._possible_voters(), absent):
+        if checks.may_lack_quorum(self._possible_voters(), absent) or \
+                await self._only_outdated_survivors(absent):
             world.note(f"no quorum may be left without the nodes {sorted(absent)}")
             world.counts["no quorum left"] += 1
             return True

@@ -10,6 +10,7 @@ from . import files
 from .backups import Backups
 from .machine import Machine
 from .payer import Payer
+from .plan import STEPS
 from .runbooks import Operator
 from .world import WATCH_S, World
 
@@ -97,6 +98,9 @@ class Events:
         # Each walk favors some events, which makes their rare combinations common.
         weights = {event: weight * random.Random(f"{seed} {event.__name__}").choice((0.3, 1, 2))
                    for event, weight in self._weights().items()}
+        # Later steps often end a stall by chance, so the last one favors changes of members.
+        if world.step == STEPS - 1:
+            weights |= {event: 12 * weights[event] for event in (self.lose_disk, self.aim)}
         event, = self.rng.choices(list(weights), list(weights.values()))
         if world.step == world.plan.leaves_at and not world.gone and len(world.nodes) > 1:
             event = self.leave
@@ -311,7 +315,7 @@ class Events:
     async def lose_disk(self) -> None:
         if nodes := self._may_fail(self.world.running(), faults=1):
             await self.world.replace(self._node(nodes))
-            if self.rng.random() < 0.6:
+            if self.rng.random() < 0.8:
                 await self.aim()
 
     async def grow(self) -> None:
@@ -363,6 +367,7 @@ class Events:
         replaces = len(world.core) == len(world.nodes)
         strike = rng.choice((
             *(2 * [self._stall_then_crash, self._drop_change] if len(world.core) == 1 else []),
+            *(3 * [self._cut_then_crash] if replaces else []),
             self._cut_then_crash, self._cut_then_crash, self._stall_then_crash, self._drop_change,
             self._crash_anyone))
         wanted = rng.choice(("is receiving", "has caught up") if grows else

@@ -65,7 +65,8 @@ class Operator:
 
     async def _grow(self, new: list[Machine], abandons: bool) -> None:
         world = self.world
-        if self.rng.random() < 0.3:  # the runbook needs the new sections only on the new machines
+        # The old nodes may learn of the new ones before the change, or only afterwards.
+        if self.rng.random() < (0.7 if len(world.core) == 1 else 0.3):
             await self._distribute()
         while any(node in world.unjoined for node in new):
             await asyncio.sleep(WATCH_S)
