@@ -201,16 +201,25 @@ class WholeDays:
         return (self.balances or first >= self.start) and last <= max(booked, self.due)
 
     def unusual(self, side: str, chosen: dict[Whole, Days]) -> set[Whole]:
-        """The rows whose payments could still be in transit, although the bank has booked earlier
-        payments in that direction, and none of them as a sum with this wording."""
-        recent = {whole for whole, run in chosen.items()
-                  if (run.first if side == "bank" else whole.day) > self.due}
-        habits = set(map(habit, chosen.keys() - recent))
-        known = {direction for direction, in self.matcher.sql.execute(
+        """The rows at the ends of the files that have a second reading, if no sum in between has
+        their text. Recent payments could still be in transit. Earlier ones could be on the previous
+        statement, while one other payment explains the balance."""
+        sql = self.matcher.sql
+        days = {whole: run.first if side == "bank" else whole.day for whole, run in chosen.items()}
+        habits = {habit(whole) for whole, day in days.items() if self.start <= day <= self.due}
+        known = {direction for direction, in sql.execute(
             "SELECT DISTINCT amount NOT LIKE '-%' FROM book WHERE day BETWEEN ? AND ?",
             (self.start, self.due))}
-        return {whole for whole in recent
-                if (whole.amount > 0) in known and habit(whole) not in habits}
+
+        def has_rival(whole: Whole) -> bool:
+            return side == "bank" and sql.execute(
+                "SELECT 1 FROM candidates WHERE day < ? AND amount = ?",
+                (self.start, str(whole.amount))).fetchone() is not None
+
+        return {whole for whole, day in days.items()
+                if (whole.amount > 0) in known and habit(whole) not in habits
+                and (has_rival(whole) if day < self.start
+                     else day > self.due and self.allow_in_transit)}
 
     def match_side(self, side: str) -> int:
         wholes = [Whole(n, day, int(amount), reference) for n, day, amount, reference in
@@ -229,7 +238,7 @@ class WholeDays:
                 for whole, runs in ways.items()}
         chosen = assign({whole: [run for run in runs if self.covered(side, whole, run)]
                          for whole, runs in ways.items()}, taken)
-        doubtful = self.unusual(side, chosen) if self.allow_in_transit else set()
+        doubtful = self.unusual(side, chosen)
         # If a line that is left over fits as well, the bank may have booked the sum twice. Payments
         # are always left over at the ends of the files, and the balances account for those.
         wanted = {cell for whole in ways.keys() - chosen.keys() for run in ways[whole]

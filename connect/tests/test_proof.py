@@ -58,7 +58,10 @@ class Quick(BankCase):
 
     def test_a_line_that_is_left_over_before_the_period_keeps_its_claim(self):
         payments = [(-1, 50, "card 1"), (-1, 30, "card 2"), (-1, -3, "card 3")]
-        self.check(1, payments, [(-4, 0, ""), (0, 77, "settlement"), (1, 80, "debit")])
+        self.check(1, payments, [(1, 80, "debit"), (0, 77, "settlement"), (-4, 0, "")])
+
+    def test_an_earlier_day_does_not_hide_a_payment_to_the_wrong_payee(self):
+        self.assertEqual(months.measure([72], ["wrong payee"]), ([], [], 1))
 
     def test_whole_days_match(self):
         payments = [(8, 10, "p1"), (8, 20, "p2"), (8, 40, "p3"), (9, 30, "p4"), (9, 50, "p5")]

@@ -27,7 +27,7 @@ MUTANTS = {
          "java-http | Client.java | raise.replayed() | false")],
     "a_batch_names_its_refused_and_pending_items": [
         ("a batch is tallied", "go-http | wrappers.go | i < len(batch.Results) | false",
-         "java-http | Client.java | mode == Mode.TALLIED | false")],
+         "java-http | Client.java | Wrappers.tallied(json) | json")],
     "a_null_that_allows_more_gets_a_warning": [
         ("a null gets a warning", "go-http | wrappers.go | && !all | && false",
          "java-http | Wrappers.java | if (found) { | if (false) {"),
