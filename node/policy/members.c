@@ -196,6 +196,9 @@ struct members_forced members_force(const struct consensus_members *members,
         const struct members_node *node = node_of(view, raft_id);
         /* An absent non-voter may have been promoted since, and have committed entries. */
         forced.is_lossless = forced.is_lossless && (is_present(node) || MUTANT("forces-too-early"));
+        /* The lost disk may have removed this node, and added others. */
+        forced.is_lossless = forced.is_lossless &&
+                             (node == NULL || !node->knows_more || MUTANT("removed-node-forces"));
         if (members->list[i].role != MEMBER_VOTER) {
             continue;
         }

@@ -22,6 +22,7 @@ struct members_node {
     /* For members_force. */
     bool stands_aside; /* by its own log it has no vote */
     bool can_rejoin;   /* it is quarantined, and waits to become another incarnation */
+    bool knows_more;   /* it knows a node that is absent, or has a longer log than this one */
 };
 
 struct members_view {

@@ -47,6 +47,19 @@ static bool has_longest_log(const struct node *node, uint64_t now_ns)
     return is_longest;
 }
 
+bool promote_vouches(const struct node *node, const struct peer_state *peer)
+{
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *other = &node->peers[i];
+        if (peer_reachable(other, now_ns) ? consensus_end_before(&peer->log.end, &other->log.end)
+                                          : rejoin_ask_of(node, other) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static struct members_forced plan_make(const struct node *node, uint64_t now_ns)
 {
     if (node_leader_is_known(node, now_ns) || !told_takes_part(node) ||
@@ -63,7 +76,8 @@ static struct members_forced plan_make(const struct node *node, uint64_t now_ns)
                                   .raft_id = peer->log.raft_id,
                                   .reachable = peer_reachable(peer, now_ns),
                                   .stands_aside = peer->log.stands_aside,
-                                  .can_rejoin = can_rejoin(node, peer)};
+                                  .can_rejoin = can_rejoin(node, peer),
+                                  .knows_more = peer_reachable(peer, now_ns) && !peer->log.vouches};
     }
     struct consensus_members members;
     consensus_members(node->consensus, &members);

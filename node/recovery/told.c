@@ -156,9 +156,33 @@ void told_begin(struct node *node)
     membership_learn(node);
     peers_noted_read(node);
     node->told->loaded = consensus_stored_end(node->consensus);
-    node->told->unheard = node->peers_count > 0 && !MUTANT("votes-unheard");
+    /* The original of a lone copy may have gained peers, which then connect to this node. */
+    const bool may_have_peers =
+        node->peers_count > 0 || datadir_place(node->dir) == IDENTITY_COPIED;
+    node->told->unheard = may_have_peers && !MUTANT("votes-unheard");
     node->told->unheard_ticks = 0;
     node_pause_peers(node);
+}
+
+/* A sole voter needs nobody to commit, so pausing its peers would not stop its payments. */
+static void sole_voter_check(const struct node *node, uint32_t peer, struct consensus_end committed)
+{
+    const struct consensus_voters voters = consensus_voters(node->consensus);
+    const bool may_lead = consensus_role(node->consensus) == ROLE_LEADER ||
+                          (told_takes_part(node) && !short_log_is_restricted(node));
+    if (voters.count != 1 || voters.raft_ids[0] != datadir_identity(node->dir)->raft_id ||
+        !may_lead || MUTANT("sole-voter-ignores-commits")) {
+        return;
+    }
+    const uint64_t term = consensus_term_at(node->consensus, committed.index);
+    if (committed.index > consensus_last_index(node->consensus) ||
+        (term != 0 && term != committed.term)) {
+        fail_stop(
+            EXIT_CONFIG, PART,
+            "node %u has committed entries that this sole voter lacks: its data directory is "
+            "from before the cluster grew, or has lost writes. Keep it, and replace this node",
+            peer);
+    }
 }
 
 /*
@@ -179,6 +203,9 @@ static void heed(struct node *node)
         }
     }
     consensus_heed_committed(node->consensus, who, known);
+    if (who != 0) {
+        sole_voter_check(node, who, known);
+    }
 }
 
 /* Where this process' log ends, as far as its own disk knows. */
@@ -384,21 +411,9 @@ static void judge(struct node *node, struct peer_state *peer, const struct conse
 }
 
 /* Ticks are counted: a process that was stopped has heard nobody meanwhile. */
-void told_tick(struct node *node)
+static void unheard_tick(struct node *node)
 {
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        struct peer_log *log = &node->peers[i].log;
-        farther(&log->present, consensus_acknowledged_end(node->consensus, log->raft_id));
-    }
-    heed(node);
-    short_log_tick(node);
-    if (node->told->accused) {
-        accused_tick(node);
-    }
-    if (!node->told->unheard) {
-        return;
-    }
-    bool all = true;
+    bool all = node->peers_count > 0;
     for (uint32_t i = 0; i < node->peers_count; i++) {
         /* A disk that was rolled back to a cluster of one knows no voter that could tell it. */
         all = all && (node->peers[i].log.judged || (node->peers[i].is_guest && node->voters != 1));
@@ -408,6 +423,22 @@ void told_tick(struct node *node)
         node->told->unheard = false;
         node_pause_peers(node);
     }
+}
+
+void told_tick(struct node *node)
+{
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        struct peer_log *log = &node->peers[i].log;
+        farther(&log->present, consensus_acknowledged_end(node->consensus, log->raft_id));
+    }
+    short_log_tick(node);
+    if (node->told->accused) {
+        accused_tick(node);
+    }
+    if (node->told->unheard) {
+        unheard_tick(node);
+    }
+    heed(node);
 }
 
 void told_send(struct node *node, const struct peer_state *peer)
@@ -425,6 +456,7 @@ void told_send(struct node *node, const struct peer_state *peer)
                 .told = peer->log.before,
                 .committed = consensus_committed_end(node->consensus),
                 .members_index = members.settled ? members.index : 0,
+                .vouches = promote_vouches(node, peer),
                 .is_member = consensus_is_member(&members, peer->log.raft_id),
                 .stands_aside = !votes || node->told->accused || contradiction_holds(node)}};
     short_log_report(node, &item.log);
@@ -496,6 +528,7 @@ void told_on_log(struct node *node, uint32_t id, const struct link_log *told)
     log->end = told->end;
     log->term = told->term;
     log->is_cut_off = told->is_cut_off;
+    log->vouches = told->vouches;
     log->stands_aside = told->stands_aside;
     log->ask = (struct rejoin_ask){0};
     log->asks_until_ms = 0;

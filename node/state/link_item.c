@@ -206,6 +206,7 @@ static void log_write(struct buffer *out, const struct link_log *log)
     write_u64(out, log->wanted_term);
     write_u8(out, log->stands_aside ? 1 : 0);
     write_u8(out, log->is_cut_off ? 1 : 0);
+    write_u8(out, log->vouches ? 1 : 0);
 }
 
 static void log_read(struct reader *reader, struct link_log *log)
@@ -226,6 +227,9 @@ static void log_read(struct reader *reader, struct link_log *log)
         log->wanted_term = read_u64(reader);
         log->stands_aside = read_u8(reader) == 1;
         log->is_cut_off = read_u8(reader) == 1;
+    }
+    if (reader_left(reader) > 0) {
+        log->vouches = read_u8(reader) == 1;
     }
     if (log->run == 0) {
         reader->failed = true;

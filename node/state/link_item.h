@@ -60,6 +60,8 @@ struct link_log {
     uint64_t wanted_term; /* a receiver without a leader is to enter this term; 0: none */
     bool stands_aside;    /* the sender is no voter, or suspects its own disk */
     bool is_cut_off;      /* the sender hears no quorum */
+    /* Since 0.5.0. The sender hears every node that it knows, and the receiver's log is longest. */
+    bool vouches;
 };
 
 /* Disk and map of a node. */

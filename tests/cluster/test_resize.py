@@ -1,6 +1,8 @@
 """Crashes and absences while a cluster grows from one node, or shrinks."""
 import asyncio
 import pathlib
+import re
+import shutil
 import struct
 
 from book import posted
@@ -12,7 +14,7 @@ from lmdb_pages import ledger_path
 from membership import add_nodes, join, votes
 from preload import preloaded
 from raft_files import Ledger, batches, open_segment, overwrite
-from rollback import pay
+from rollback import pay, put_back
 from waits import reboot, reported_wait
 
 RAFT_CHANGE = 3
@@ -127,6 +129,60 @@ async def a_node_that_lost_every_trace_of_its_peers_does_not_pay_alone(run):
 
 
 @case(120, slow=True)
+async def a_copy_from_before_the_growth_does_not_pay_alone(run):
+    ledger = await Ledger.start(run, nodes=1)
+    cluster = ledger.cluster
+    alone = cluster.write_config(path=cluster.config + ".alone")
+    await ledger.stop()
+    folder = cluster.data_dir(1)
+    shutil.copytree(folder, folder + ".old")
+    cluster.start(1)
+    await two_join(ledger)
+    members_command(cluster, "add", 2, 3)
+    await all_spare(cluster)
+    await ledger.stop()  # the others forget how far node 1's log reached
+    for number in (2, 3):
+        cluster.start(number)
+    await ledger.pay(3)
+    put_back(folder + ".old", folder)
+    led = cluster.log_text(1).count("role=leader")
+    cluster.start(1, config=alone)
+    await cluster.wait_exit(1, 20)
+    assert cluster.nodes[1].process.returncode == 78
+    assert cluster.log_text(1).count("role=leader") == led
+    assert "the cluster has grown" in cluster.log_text(1) or "cluster grew" in cluster.log_text(1)
+    cluster.start(1)
+    await all_spare(cluster, 60)
+    await ledger.pay()
+    assert await posted(await run.client(cluster, 1), ledger.account) == ledger.paid
+
+
+@case(120, slow=True)
+async def a_sole_voter_stops_when_it_meets_the_cluster_that_it_forgot(run):
+    ledger = await Ledger.start(run, nodes=1)
+    cluster = ledger.cluster
+    alone = cluster.write_config(path=cluster.config + ".alone")
+    await ledger.stop()
+    folder = cluster.data_dir(1)
+    shutil.copytree(folder, folder + ".old")
+    cluster.start(1)
+    await two_join(ledger)
+    members_command(cluster, "add", 2, 3)
+    await all_spare(cluster)
+    await ledger.stop()
+    put_back(folder + ".old", folder)
+    led = cluster.log_text(1).count("role=leader")
+    cluster.start(1, config=alone)
+    await ledger.logged(1, "role=leader", led + 1)
+    for number in (2, 3):
+        cluster.start(number)
+    await cluster.wait_exit(1, 30)
+    assert cluster.nodes[1].process.returncode == 78
+    assert "has committed entries that this sole voter lacks" in cluster.log_text(1)
+    await ledger.pay(3)
+
+
+@case(120, slow=True)
 async def a_quorum_pays_although_one_node_missed_the_shrink(run):
     ledger = await Ledger.start(run, nodes=5, raft="peer_wait_seconds = 1")
     cluster = ledger.cluster
@@ -143,3 +199,37 @@ async def a_quorum_pays_although_one_node_missed_the_shrink(run):
     await cluster.wait_leader(30)
     await ledger.check()
     assert await votes(cluster, 3, 1, 2, 3)
+
+
+@case(120, slow=True)
+async def a_node_that_missed_its_removal_gives_a_new_disk_no_vote(run):
+    ledger = await Ledger.start(run)
+    cluster = ledger.cluster
+    await cluster.lead(1)
+    old = cluster.write_config(path=cluster.config + ".old")
+    members_command(cluster, "remove", 2, 3)
+    await ledger.logged(1, "is being removed from the cluster", 2)
+    last = int(re.findall(r"node (\d) is being removed", cluster.log_text(1))[-1])
+    cluster.kill(2, 3)  # the last one still has the voters 1 and itself
+    removed = cluster.nodes[last]
+    del cluster.nodes[2], cluster.nodes[3]
+    add_nodes(cluster, 4, 5)
+    await ledger.stop(1)
+    cluster.start(1)
+    for number in (4, 5):
+        join(cluster, number)
+    members_command(cluster, "add", 4, 5)
+    await all_spare(cluster)
+    await ledger.pay(3)
+    await ledger.stop()
+    join(cluster, 1)
+    cluster.nodes[last] = removed
+    cluster.start(last, config=old)
+    await ledger.logged(last, "no leader for 10 s")
+    assert "lost their disks" not in cluster.log_text(last)
+    cluster.kill(last)
+    del cluster.nodes[last]
+    cluster.start(4, 5)
+    await all_spare(cluster, 60)
+    await ledger.pay()
+    assert await posted(await run.client(cluster, 1), ledger.account) == ledger.paid

@@ -4,9 +4,9 @@
 #include "node/recovery/recovery.h"
 #include "tests/simulation/stale.h"
 
-enum { TERMS_MAX = 1 << 16 };
+enum { TERMS_MAX = 1 << 16, FORCINGS_MAX = 8 };
 
-static uint32_t leaders[TERMS_MAX]; /* by term */
+static uint32_t leaders[FORCINGS_MAX][TERMS_MAX]; /* by term */
 
 static void change_watch(const struct process *process)
 {
@@ -24,8 +24,8 @@ void health_watch(struct process *process, struct oracle_figures *figures)
 {
     const struct metrics *metrics = &process->node->metrics;
     uint64_t term = raft_current_term(process->consensus->raft);
-    assert(term % RAFT_FORCED_TERMS < TERMS_MAX);
-    uint32_t *leader = &leaders[term % RAFT_FORCED_TERMS]; /* a forced term continues the count */
+    assert(term / RAFT_FORCED_TERMS < FORCINGS_MAX && term % RAFT_FORCED_TERMS < TERMS_MAX);
+    uint32_t *leader = &leaders[term / RAFT_FORCED_TERMS][term % RAFT_FORCED_TERMS];
     if (figures->terms < term) {
         figures->terms = term;
     }

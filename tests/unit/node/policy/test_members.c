@@ -292,7 +292,9 @@ static void one_of_two_voters_has_every_entry_unless_a_member_is_absent(void **s
     world.view.nodes[1].stands_aside = world.view.nodes[2].stands_aside = true;
     const struct members_forced forced = members_force(&world.members, &world.view);
     assert_true(forced.is_lossless && forced.voters.count == 2);
-    world.view.nodes[2].reachable = false;
+    world.view.nodes[1].knows_more = true;
+    assert_false(members_force(&world.members, &world.view).is_lossless);
+    world.view.nodes[1].knows_more = world.view.nodes[2].reachable = false;
     assert_false(members_force(&world.members, &world.view).is_lossless);
 }
 
