@@ -220,6 +220,8 @@ static void who_was_not_given_the_lead_disrupts_no_leader(void **state)
     fake->recv(&fake->io, &vote);
     assert_true(vote.request_vote.disrupt_leader);
     fake->raft.state = RAFT_FOLLOWER;
+    struct raft_server self = {.id = fake->raft.id, .role = RAFT_VOTER};
+    fake->raft.configuration = (struct raft_configuration){.servers = &self, .n = 1};
     uint32_t believed = 0;
     for (uint32_t ms = 0; ms <= RAFT_HANDED_MS; ms += GUARD_PERIOD_MS) {
         vote.request_vote.disrupt_leader = true;
