@@ -39,7 +39,9 @@ static int set_up(void **state)
     check_ok(certificate_make_node(root, 2, NULL, 0, error, sizeof error));
     write_file("", "node1", "b");
     check_ok(config_load(&config, path, 1, error, sizeof error));
-    node = (struct node){.config = &config, .config_own = &config, .id = 1};
+    node = (struct node){.config = &config, .config_own = &config, .id = 1, .peers_count = 2};
+    node.peers[0].id = 2;
+    node.peers[1].id = 3;
     check_ok(datadir_format(&config, error, sizeof error));
     check_ok(datadir_open(&node.dir, &config, error, sizeof error));
     origins_init(&node.origins);
