@@ -164,8 +164,22 @@ void told_begin(struct node *node)
     node_pause_peers(node);
 }
 
+/* Has the peer committed or led beside this node, since this node became the only voter? */
+static bool has_gone_on(const struct node *node, const struct peer_state *peer)
+{
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    const uint64_t since = consensus_term_at(node->consensus, members.index);
+    const struct consensus_end committed = peer->log.committed;
+    const uint64_t term = consensus_term_at(node->consensus, committed.index);
+    return committed.index > consensus_last_index(node->consensus) ||
+           (term != 0 && term != committed.term) ||
+           (peer->status.role == ROLE_LEADER && !MUTANT("sole-voter-ignores-leader") &&
+            peer->status.term >= (since != 0 ? since : consensus_term(node->consensus)));
+}
+
 /* A sole voter needs nobody to commit, so pausing its peers would not stop its payments. */
-static void sole_voter_check(const struct node *node, uint32_t peer, struct consensus_end committed)
+static void sole_voter_check(const struct node *node)
 {
     const struct consensus_voters voters = consensus_voters(node->consensus);
     const bool may_lead = consensus_role(node->consensus) == ROLE_LEADER ||
@@ -174,14 +188,16 @@ static void sole_voter_check(const struct node *node, uint32_t peer, struct cons
         !may_lead || MUTANT("sole-voter-ignores-commits")) {
         return;
     }
-    const uint64_t term = consensus_term_at(node->consensus, committed.index);
-    if (committed.index > consensus_last_index(node->consensus) ||
-        (term != 0 && term != committed.term)) {
-        fail_stop(
-            EXIT_CONFIG, PART,
-            "node %u has committed entries that this sole voter lacks: its data directory is "
-            "from before the cluster grew, or has lost writes. Keep it, and replace this node",
-            peer);
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer_reachable(peer, now_ns) && has_gone_on(node, peer)) {
+            fail_stop(EXIT_CONFIG, PART,
+                      "node %u has committed entries that this sole voter lacks: its data "
+                      "directory is from before the cluster grew, or has lost writes. Keep it, and "
+                      "replace this node",
+                      peer->id);
+        }
     }
 }
 
@@ -203,9 +219,6 @@ static void heed(struct node *node)
         }
     }
     consensus_heed_committed(node->consensus, who, known);
-    if (who != 0) {
-        sole_voter_check(node, who, known);
-    }
 }
 
 /* Where this process' log ends, as far as its own disk knows. */
@@ -439,6 +452,7 @@ void told_tick(struct node *node)
         unheard_tick(node);
     }
     heed(node);
+    sole_voter_check(node);
 }
 
 void told_send(struct node *node, const struct peer_state *peer)

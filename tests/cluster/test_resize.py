@@ -15,7 +15,7 @@ from membership import add_nodes, join, votes
 from preload import preloaded
 from raft_files import Ledger, batches, open_segment, overwrite
 from rollback import pay, put_back
-from waits import reboot, reported_wait
+from waits import proceed, reboot, reported_wait
 
 RAFT_CHANGE = 3
 
@@ -87,7 +87,7 @@ def drop_changes(cluster, number, count):
     overwrite(segment, changes[-count], bytes(writes[-1][2] - changes[-count]))
 
 
-async def forgets_the_growth(run, changes, knows_peers):
+async def waits_after_lost_growth(run, changes, knows_peers):
     ledger = await Ledger.start(run, nodes=1, raft="peer_wait_seconds = 1")
     cluster = ledger.cluster
     alone = cluster.write_config(path=cluster.config + ".alone")
@@ -109,6 +109,12 @@ async def forgets_the_growth(run, changes, knows_peers):
     await ledger.logged(1, "no leader for 10 s")
     await reported_wait(cluster, 1, "vote_withheld", 2)
     assert cluster.log_text(1).count("role=leader") == 2
+    return ledger
+
+
+async def forgets_the_growth(run, changes, knows_peers):
+    ledger = await waits_after_lost_growth(run, changes, knows_peers)
+    cluster = ledger.cluster
     await ledger.stop(1)
     for number in (2, 3):
         cluster.resume(number)
@@ -126,6 +132,20 @@ async def a_node_that_lost_the_promotions_does_not_pay_alone(run):
 @case(120, slow=True)
 async def a_node_that_lost_every_trace_of_its_peers_does_not_pay_alone(run):
     await forgets_the_growth(run, changes=6, knows_peers=False)
+
+
+@case(120, slow=True)
+async def a_node_that_was_told_to_pay_alone_stops_when_it_meets_a_leader(run):
+    ledger = await waits_after_lost_growth(run, changes=2, knows_peers=True)
+    cluster = ledger.cluster
+    assert proceed(cluster, 1, 2).returncode == 0
+    await ledger.logged(1, "role=leader", 3)
+    client = await run.client(cluster, 1)
+    await pay(client, ledger.book, ledger.account, 20)  # its log overtakes theirs, in their term
+    for number in (2, 3):
+        cluster.resume(number)
+    await cluster.wait_exit(1, 10)
+    assert cluster.nodes[1].process.returncode == 78
 
 
 @case(120, slow=True)
