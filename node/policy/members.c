@@ -207,7 +207,7 @@ struct members_forced members_force(const struct consensus_members *members,
             up++;
         } else if (is_present(node) && (!node->reachable || node->stands_aside)) {
             voters->raft_ids[voters->count - 1] = node->raft_id;
-            replaced = node->reachable ? node->id : replaced;
+            replaced = replaced != 0 ? replaced : node->id;
             forced.awaits_rejoin = forced.awaits_rejoin || !node->reachable;
             gained++;
         } else {
@@ -215,7 +215,8 @@ struct members_forced members_force(const struct consensus_members *members,
         }
     }
     const bool has_quorum = up > voters->count / 2;
-    forced.is_lossless = forced.is_lossless && forced.absent == 0 && 2 * up == voters->count;
+    forced.all_run = forced.absent == 0;
+    forced.is_lossless = forced.is_lossless && forced.all_run && 2 * up == voters->count;
     for (uint32_t i = 0; i < view->nodes_count && voters->count % 2 == 0; i++) {
         const struct members_node *node = &view->nodes[i];
         if (node->reachable && node->stands_aside && voter_of(members, node->id) == NULL &&

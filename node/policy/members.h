@@ -47,6 +47,7 @@ struct members_step members_next(const struct consensus_members *members,
 struct members_forced {
     struct consensus_voters voters;
     uint32_t absent;    /* an absent voter, or else a replaced one; 0: no change gives a quorum */
+    bool all_run;       /* no voter is absent */
     bool is_lossless;   /* every member runs, and every committed entry is on an intact disk */
     bool awaits_rejoin; /* `voters` still has an incarnation that is about to end */
 };

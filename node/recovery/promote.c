@@ -101,16 +101,20 @@ uint32_t promote_awaited(const struct node *node)
     return waits && has_lasted(node, RESUME_AFTER_MS) ? node->promote->plan.absent : 0;
 }
 
-/* A permission must be for an absent voter, and not for a node that the plan counts on. */
+/* A permission must be for an absent voter. Only if there is none may it be for an old disk. */
 static bool is_due(struct node *node, uint64_t now_ns)
 {
     if (needs_no_command(node)) {
         return has_lasted(node, RESUME_AFTER_MS);
     }
     const struct peer_state *peer = node_peer(node, waiver_node(node));
-    const uint32_t absent = node->promote->plan.absent;
-    return absent != 0 && peer != NULL && has_lasted(node, PEER_SILENT_MS) &&
-           (peer->id == absent || (!peer_reachable(peer, now_ns) && !can_rejoin(node, peer)));
+    const struct members_forced *plan = &node->promote->plan;
+    if (plan->absent == 0 || peer == NULL || !has_lasted(node, PEER_SILENT_MS)) {
+        return false;
+    }
+    const bool is_up = peer_reachable(peer, now_ns);
+    const bool is_replaced = is_up ? peer->log.stands_aside : can_rejoin(node, peer);
+    return peer->id == plan->absent || (is_replaced ? plan->all_run : !is_up);
 }
 
 bool promote_admits(struct node *node, const struct peer_state *asker)

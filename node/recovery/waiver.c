@@ -8,8 +8,9 @@
 #include "base/mutant.h"
 
 struct waiver {
-    uint32_t id;     /* 0: there is no permission */
-    bool was_absent; /* the node has been unreachable since it was given */
+    uint32_t id;      /* 0: there is no permission */
+    uint64_t raft_id; /* the node's when it was given; 0: unknown */
+    bool was_absent;  /* the node has been unreachable since it was given */
 };
 
 void waiver_open(struct node *node)
@@ -20,7 +21,8 @@ void waiver_open(struct node *node)
 void waiver_grant(struct node *node, uint32_t id)
 {
     if (node->waiver->id != id) {
-        *node->waiver = (struct waiver){.id = id};
+        const struct peer_state *peer = node_peer(node, id);
+        *node->waiver = (struct waiver){.id = id, .raft_id = peer != NULL ? peer->log.raft_id : 0};
         waiver_tick(node, clock_monotonic_ns(node->clock));
     }
 }
@@ -35,7 +37,11 @@ void waiver_tick(struct node *node, uint64_t now_ns)
     struct waiver *waiver = node->waiver;
     const struct peer_state *peer = node_peer(node, waiver->id);
     const bool is_up = peer != NULL && peer_reachable(peer, now_ns);
-    const bool has_returned = is_up && waiver->was_absent && !MUTANT("waiver-outlasts-return");
+    /* A new incarnation does not bring the log back. */
+    const bool is_new = is_up && peer->log.stands_aside && waiver->raft_id != 0 &&
+                        waiver->raft_id != peer->log.raft_id;
+    const bool has_returned =
+        is_up && !is_new && waiver->was_absent && !MUTANT("waiver-outlasts-return");
     waiver->was_absent = !is_up;
     if (has_returned || (node->leader != 0 && !short_log_is_restricted(node))) {
         waiver->id = 0;

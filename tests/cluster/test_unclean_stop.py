@@ -7,7 +7,7 @@ import uuid
 from book import posted
 from client import payment
 from harness import case
-from health import problems, shown
+from health import all_spare, problems, shown
 from lmdb_pages import ledger_path
 from raft_files import Ledger, batches, open_segment, overwrite, raft_dir, tear
 from rollback import put_back
@@ -197,6 +197,22 @@ async def the_operator_can_go_on_without_a_copy(run):
     await reported_wait(cluster, 2, "vote_withheld", 1)
     assert proceed(cluster, 2, 1).returncode == 0
     await cluster.wait_new_life(1)
+    await ledger.pay()
+    assert await posted(await run.client(cluster, 1), ledger.account) == ledger.paid
+
+
+@case(90, slow=True)
+async def one_command_goes_on_beside_two_copies(run):
+    ledger = await Ledger.start(run)
+    cluster = ledger.cluster
+    await cluster.lead(3)
+    await ledger.stop(1, 2, 3)
+    for number in (1, 2):
+        move_without_moved(cluster, number)
+    cluster.start()
+    await reported_wait(cluster, 3, "vote_withheld", 1)
+    assert proceed(cluster, 3, 1).returncode == 0
+    await all_spare(cluster, 40)
     await ledger.pay()
     assert await posted(await run.client(cluster, 1), ledger.account) == ledger.paid
 
