@@ -39,9 +39,11 @@ NAMES = {field: [group.split(",") for group in groups] for field, groups in {
                   "description,details,memo,text,buchungstext,omschrijving,libelle"),
 }.items()}
 # Words in the name of a column that shows a charge, and of one that shows the amount after it.
-FEE_WORDS = re.compile(r"\b(?:fees?|charges?|costs?|frais|[a-z]*kosten|comision(?:es)?|spesen?|"
-                       r"comm?iss?(?:ions?|ion[ei]|ao|ie)|[a-z]*(?:gebue?hr|entgelt|avgift|gebyr)"
-                       r"[a-z]*|provision|markup|interchange|tarifa|taxa|prowizja)\b")
+FEE_WORDS = re.compile(r"\b(?:(?:sur)?charges?|costs?|frais|[a-z]*kosten|comision(?:es)?|spesen?|"
+                       r"[ck]omm?iss?(?:ions?|ion[ei]|ionen|ao|ie|yon)|provisi(?:on|onen|e)|markup|"
+                       r"interchange|tarifa|taxa|prowizja|deduct(?:ed|ions?)|withh[eo]ld(?:ing)?|"
+                       r"mdr|disagio|courtage|abzug|op[lł]at[ay]|poplat(?:ek|ky))[0-9]*\b|"
+                       r"(?<!cof)fee(?![dlt])|gebue?hr|entgelt|avgift|gebyr|комисси|手数料|手续费")
 NET_WORDS = re.compile(r"\b(?:net|nett?o|nettobetrag|liquido)\b")
 _DATE_START = re.compile(r"\W*(?:[0-9]{1,8}\b|[0-9]{1,2}[A-Za-z]|\w{3,9} [0-9])")
 _UNIT = re.compile(r"(?<=\w) ?(?: in |\(|\[| )([A-Z]{3}|[€£$])[)\]]?$")

@@ -83,6 +83,7 @@ class Reader:
         self.balance = RunningBalance()
         self.has_negative, self.direction_hint = False, ""
         self.skipped, self.first_skipped = 0, 0
+        self.fee_question = ""  # raised at the end, if the balance column stays empty
 
     def date(self, text: str) -> date:
         try:
@@ -187,8 +188,7 @@ class Reader:
         """Without a balance, only an unused column can show that the account moved by another
         amount: by its name, or because it is the amount minus another unused column."""
         columns, numbers = self.columns, {}
-        if "balance" in columns.at or self.options.closing_balance is not None or \
-                columns.at.get("amount") in columns.nets:
+        if self.options.closing_balance is not None or columns.at.get("amount") in columns.nets:
             return
         for at in columns.others:
             if at < len(cells) and _NUMBER.fullmatch(cells[at]):
@@ -263,7 +263,13 @@ class Reader:
         amount = sign * self.amount(values) if has_money or balance is None else 0
         fee = sum(self.money_out(f"fee {at}", cells[at]) for at in columns.fees if at < len(cells))
         fee += self.money_out("fee", columns.fixed.get("fee", ""))
-        self.check_fees(cells, amount, fee)
+        try:
+            if self.balance.oldest_first is None and not self.fee_question:
+                self.check_fees(cells, amount, fee)
+        except Unclear as error:
+            if "balance" not in columns.at:
+                raise
+            self.fee_question = f"line {number}: {error}"
         self.has_negative |= amount * sign < 0
         self.balance.add(number, amount + fee, balance)
         return [Line(number, day, fee, [], True)] * bool(fee) + [Line(number, day, amount, texts)]
@@ -303,6 +309,8 @@ class Reader:
         if summary := columns.summary():
             log(f"{self.name}: {summary}")
         ends = self.read_rows(add)
+        if self.fee_question and self.balance.oldest_first is None:
+            raise ValueError(self.fee_question)
         if self.file.legacy:
             log(f"{self.name}: read as Windows-1252. If that is wrong, pass --encoding")
         if self.skipped:

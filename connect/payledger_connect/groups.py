@@ -30,7 +30,7 @@ CREATE TABLE nameless (n INTEGER PRIMARY KEY);
 FREE = {"bank": "open_bank WHERE n IN nameless", "book": "open_book"}
 CANDIDATES = """
 DROP TABLE IF EXISTS candidates;
-CREATE TABLE candidates AS SELECT n, day, amount, kind(reference) AS kind,
+CREATE TABLE candidates AS SELECT n, day, amount, reference, kind(reference) AS kind,
     CASE WHEN amount LIKE '-%' THEN -1 ELSE 1 END AS sign FROM {};
 UPDATE candidates SET kind = '' WHERE day IN (
     SELECT day FROM candidates GROUP BY day HAVING count(DISTINCT kind) > {});
@@ -55,7 +55,7 @@ class Days(NamedTuple):
     first: int
     last: int
     cells: FrozenSet[Cell]
-    thin: bool  # each day has just one row
+    thin: bool  # each day has just one row, or some rows cancel out
 
 
 def kind(reference: str) -> str:
@@ -152,11 +152,25 @@ class Candidates:
                         yield Days(first, last, frozenset(cells),
                                    sum(self.counts[one] for one in cells) == count)
 
+    def cancels(self, run: Days, total: int) -> bool:
+        """Whether two rows cancel out, or all but one, so that the sum says nothing about them.
+        A row and its reversal under the same reference leave nothing to prove."""
+        if len({sign for _, sign, _ in run.cells}) == 1:
+            return False
+        rows: Counter[tuple[str | int, int]] = Counter()
+        for cell in run.cells:
+            rows.update((reference or n, int(amount)) for n, reference, amount in self.sql.execute(
+                "SELECT n, reference, amount FROM candidates WHERE (day, sign, kind) = (?, ?, ?)",
+                cell))
+        amounts = {amount for (name, amount), count in rows.items() if count > rows[name, -amount]}
+        return total in amounts or any(-amount in amounts for amount in amounts)
+
     def ways(self, wholes: list[Whole], days: int) -> dict[Whole, list[Days]]:
         """The runs that add up to each row and lie near it."""
         by_sum: dict[int, set[Days]] = {whole.amount: set() for whole in wholes}
         for run in self.runs(days):
-            by_sum.get(sum(self.sums[cell] for cell in run.cells), set()).add(run)
+            if (amount := sum(self.sums[cell] for cell in run.cells)) in by_sum:
+                by_sum[amount].add(run._replace(thin=run.thin or self.cancels(run, amount)))
         return {whole: near for whole in wholes if (near := [
             run for run in by_sum[whole.amount]
             if whole.day - days <= run.first and run.last <= whole.day + days])}
@@ -229,12 +243,12 @@ class WholeDays:
             return 0
         candidates, taken = Candidates(self.matcher, OTHER[side]), set[Cell]()
         ways = candidates.ways(wholes, self.days)
-        # A day with one row is only an equal amount, unless such sums have this text on other days.
+        # A thin run proves nothing, unless sums of such rows have this text on other days.
         sums = assign({whole: [run for run in runs if not run.thin]
                        for whole, runs in ways.items()}, set())
-        usual = {(habit(whole), cell[2]) for whole, run in sums.items() for cell in run.cells}
+        usual = {(habit(whole), cell[1:]) for whole, run in sums.items() for cell in run.cells}
         ways = {whole: [run for run in runs if not run.thin
-                        or all((habit(whole), cell[2]) in usual for cell in run.cells)]
+                        or all((habit(whole), cell[1:]) in usual for cell in run.cells)]
                 for whole, runs in ways.items()}
         chosen = assign({whole: [run for run in runs if self.covered(side, whole, run)]
                          for whole, runs in ways.items()}, taken)
@@ -262,4 +276,8 @@ class WholeDays:
             [n] for n, text, texts in matcher.sql.execute(
                 "SELECT n, reference, texts FROM open_bank")
             if not named_keys(matcher, texts) and not is_reference(text)))
+        # The lookups are limited, so the other texts come after all references.
+        matcher.sql.executemany("DELETE FROM nameless WHERE n = ?", [
+            [n] for n, texts in matcher.sql.execute("SELECT n, texts FROM bank WHERE n IN nameless")
+            if any(map(is_reference, texts.split("\n")))])
         return sum(map(self.match_side, OTHER))

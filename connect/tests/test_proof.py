@@ -6,7 +6,7 @@ import random
 import months
 from bank_files import HEAD, BankCase
 from payledger import new_id
-from support import open_books
+from support import open_books, pay
 
 SEED = int(os.environ.get("PAYLEDGER_SEED", 0))
 
@@ -51,6 +51,37 @@ class Quick(BankCase):
                              ["amount_differs", "ledger_only"])
         self.check(1, [(10, 100, "Ann"), (10, 50, "Bob"), (10, 7, "Cy")], [(10, 157, "Ann Bob")])
         self.check(1, [(10, 100, "Ann")], [(10, 60, "Ann"), (10, 40, "Eve")])
+
+    def test_errors_that_cancel_out_do_not_hide_in_a_day(self):
+        run = [(10, 30, "payout 1"), (10, 50, "payout 2")]
+        for one, others in (
+                ((10, 100, "Ann"), [(10, 100, "Eve"), (10, 20, "Bob"), (10, -20, "Cy")]),
+                ((10, 100, "Ann"), [(10, 100, "Eve"), (10, 20, "a"), (10, -5, "b"), (10, -15, "")]),
+                ((10, 80, "SEPA"), [*run, (10, 20, "payout 3"), (10, -20, "top-up 1")]),
+                ((10, 80, "SEPA"), [*run, (10, 20, "payout 3"), (11, -20, "payout 4")])):
+            self.check(1, others, [one])
+            self.check(1, [one], others)
+        earlier = [(3, 7, "payout 5"), (3, 8, "payout 6")]
+        self.check(1, [*earlier, *run, (10, 20, "payout 3"), (10, -20, "payout 4")],
+                   [(3, 15, "SEPA"), (10, 80, "SEPA")])
+
+    def test_a_net_settlement_can_have_amounts_that_cancel_out(self):
+        sales = [(10, 30, "sale 1"), (10, 50, "sale 2"), (10, 20, "sale 3")]
+        self.check(0, [*sales, (10, -20, "sale 3")], [(11, 80, "net 2")])
+        self.check(0, [(3, 9, "sale 0"), (3, -2, "refund 0"), *sales, (10, -20, "refund 1")],
+                   [(4, 7, "net 1"), (11, 80, "net 2")])
+
+    def test_any_text_of_a_line_can_name_a_payment_of_another_month(self):
+        self.new_ledger()
+        open_books(self.client)
+        for day, amount, text in ((-20, 8000, "inv 7"), (10, 3000, "Bob"), (10, 5000, "Cy")):
+            pay(self.client, amount=amount, reference=text,
+                effective_at=f"{months.calendar(day)}T10:00:00Z")
+        path = self.folder / "march.csv"
+        for status, note in enumerate(("inv 8", "inv 7")):
+            path.write_text(f"date,amount,reference,note\n2100-03-10,80.00,transfer,{note}\n")
+            self.connect("reconcile", "bank", str(path), "--month", "2100-03", "--effective",
+                         status=status)
 
     def test_part_of_a_day_is_no_group(self):
         self.check(1, [(30, 10, "p1"), (30, 20, "p2"), (30, 40, "p3")], [(31, 50, "batch")],

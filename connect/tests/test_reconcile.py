@@ -134,6 +134,10 @@ class Quick(BankCase):
                 ("Betrag,Gebühren (EUR)", "1500.50,3.20 EUR", "'fee=Gebühren (EUR)'"),
                 ("amount,processingFee", "-20.00,3", "'fee=processingFee'"),
                 ("Paid in,Paid out,Bank charges", ",20.00,0.30", "'fee=Bank charges'"),
+                ("Amount,Fee,Net,Balance", "1500.50,3.20,1497.30,", "'fee=Fee'"),
+                *((f"Amount,{name}", "1500.50,3.20", f"'fee={name}'") for name in (
+                    "Surcharge", "Deductions", "Withheld", "MDR", "FEEAMT", "TRANSACTIONFEE",
+                    "fee1", "Kommission", "Provisie", "Opłata", "Комиссия", "振込手数料")),
                 ("Amount,Cut,Payable", "1500.50,3.20,1497.30", "'fee=Cut'"),
                 ("Amount,Cut,Total", "-20.00,0.30,-20.30", "'fee=Cut'"),
                 ("Amount,Net", "1500.50,1497.30", "'amount=Net'"),
@@ -146,7 +150,7 @@ class Quick(BankCase):
                 ("Amount,Fee,Net", "1500.50,0.00,1500.50"),
                 ("Gross,Fee,Net", "1503.70,3.20,1500.50"),
                 ("Amount,Fee,Balance", "1500.50,3.20,1500.50"), ("Amount,Fee type", "1500.50,card"),
-                ("Amount,Fee", "1500.50,3.20", "--ignore", "fee"),
+                ("Amount,Feedback", "1500.50,5"), ("Amount,Fee", "1500.50,3.20", "--ignore", "fee"),
                 ("Amount,Fee", "1500.50,3.20", "--closing-balance", "1500.50"),
                 ("Amount,Fee,VAT,Net", "1503.70,3.00,0.20,1500.50", "--column", "fee=Fee",
                  "--column", "fee=VAT")):
