@@ -62,6 +62,16 @@ async def an_item_with_a_null_amount_gets_a_warning(t):
         assert len(await warnings(t)) == count, more
 
 
+@case(lambda target: target.language != "go")
+async def a_raw_call_with_a_null_gets_a_warning(t):
+    for field, fields in (("amount", {"id": new_id(), "refund": new_id()}),
+                          ("hold_seconds", t.fields(amount="1"))):
+        await warnings(t)
+        await (await t.client()).one(call("payment.create", {**fields, field: None}, raw=True))
+        texts = await warnings(t)
+        assert len(texts) == 1 and field in texts[0], (field, texts)
+
+
 @case()
 async def a_null_that_allows_more_gets_a_warning(t):
     """Java cannot pass null for a number, and in Go only a sweep and an update can show it."""

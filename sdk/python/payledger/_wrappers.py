@@ -38,6 +38,8 @@ def check_nulls(method: str, fields: object, warn: Callable[[str], None]) -> Non
                 check(condition, name, "a condition does not test it")
     if is_batch:
         check_items(fields.get("items"), warn)
+    elif method == "payment.create":
+        check_items([fields], warn)
 
 
 def check_fields(name: str, fields: Fields, warn: Callable[[str], None]) -> None:

@@ -190,6 +190,9 @@ public final class Client extends Api implements AutoCloseable {
   private Call raw(String method, ObjectNode params) {
     check(!method.matches("session\\.login|event\\.(un)?subscribe"),
         "%s cannot be called directly; use the option key or follow()", method);
+    if (params != null) {
+      Wrappers.checkNulls(method, null, params, engine);
+    }
     return new Call(method, params, timeout);
   }
 

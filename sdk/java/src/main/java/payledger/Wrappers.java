@@ -57,7 +57,7 @@ final class Wrappers {
       }
     });
     for (JsonNode one : payments) {
-      if (batch && (one.hasNonNull("refund") || one.hasNonNull("capture"))
+      if ((batch || params == null) && (one.hasNonNull("refund") || one.hasNonNull("capture"))
           && (one.has("amount") || one.has("amounts"))
           && !one.hasNonNull("amount") && !one.hasNonNull("amounts")) {
         engine.warn("an item whose amount is null refunds or captures everything; use a number, "
