@@ -60,6 +60,11 @@ struct batch_file {
 /* Warns about the optional fields that are null or empty in some line. */
 void batch_gaps_print(const struct batch_file *file, FILE *out);
 
+struct value;
+
+/* How a null in the parameters of a payment moves more money. NULL: none does. */
+const char *batch_null_danger(const struct value *root);
+
 enum column {
     COLUMN_ID,
     COLUMN_DEBIT,

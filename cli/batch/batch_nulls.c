@@ -63,49 +63,73 @@ static void null_keep(struct batch_parser *parser, const struct value *object, c
     }
 }
 
-static enum status follower_check(struct batch_parser *parser, const struct value *root)
+static bool follows(const struct value *root)
 {
-    const bool lacks_amount = (is_null(root, "amount") || is_null(root, "amounts")) &&
-                              !has(root, "amount") && !has(root, "amounts");
-    if (lacks_amount && (has(root, "refund") || has(root, "capture"))) {
-        return batch_fail(parser,
-                          "%s is null, which would %s everything: give an amount, or remove the "
-                          "field if that is meant",
-                          is_null(root, "amount") ? "amount" : "amounts",
-                          has(root, "refund") ? "refund" : "capture");
+    return has(root, "refund") || has(root, "capture") || has(root, "raise") ||
+           has(root, "release");
+}
+
+static bool lacks_amount(const struct value *root)
+{
+    return (is_null(root, "amount") || is_null(root, "amounts")) && !has(root, "amount") &&
+           !has(root, "amounts");
+}
+
+const char *batch_null_danger(const struct value *root)
+{
+    if (lacks_amount(root) && has(root, "refund")) {
+        return is_null(root, "amount") ? "amount is null, which refunds everything"
+                                       : "amounts is null, which refunds everything";
     }
+    if (lacks_amount(root) && has(root, "capture")) {
+        return is_null(root, "amount") ? "amount is null, which captures everything"
+                                       : "amounts is null, which captures everything";
+    }
+    if (follows(root)) {
+        return NULL;
+    }
+    bool sweeps = member_boolean(root, "up_to");
+    for (const struct value *leg = value_first(member(root, "legs")); leg != NULL;
+         leg = value_next(leg)) {
+        sweeps = sweeps || member_boolean(leg, "up_to");
+    }
+    if (sweeps && is_null(root, "total")) {
+        return "total is null, which lets each leg take up to its amount";
+    }
+    /* A program that writes every field has null for the other kinds of payment too. */
+    if (is_null(root, "hold_seconds") && !is_null(root, "refund") && !is_null(root, "capture")) {
+        return "hold_seconds is null, which pays at once";
+    }
+    return NULL;
+}
+
+static void follower_keep(struct batch_parser *parser, const struct value *root)
+{
     if (has(root, "capture") && (has(root, "amount") || has(root, "amounts"))) {
         null_keep(parser, root, "keep");
-    } else if (has(root, "raise") && lacks_amount) {
+    } else if (has(root, "raise") && lacks_amount(root)) {
         batch_gap_keep(parser, "amount");
     } else if (has(root, "raise")) {
         null_keep(parser, root, "hold_seconds");
     }
-    return STATUS_OK;
 }
 
 enum status batch_nulls_check(struct batch_parser *parser, const struct value *root)
 {
+    const char *danger = batch_null_danger(root);
+    if (danger != NULL) {
+        return batch_fail(parser, "%s: give a value, or remove the field if that is meant", danger);
+    }
     null_keep(parser, root, "valid_until");
     null_keep(parser, root, "effective_at");
-    if (has(root, "refund") || has(root, "capture") || has(root, "raise") || has(root, "release")) {
-        return follower_check(parser, root);
+    if (follows(root)) {
+        follower_keep(parser, root);
+        return STATUS_OK;
     }
-    bool sweeps = member_boolean(root, "up_to");
     null_keep(parser, root, "up_to");
     for (const struct value *leg = value_first(member(root, "legs")); leg != NULL;
          leg = value_next(leg)) {
-        sweeps = sweeps || member_boolean(leg, "up_to");
         null_keep(parser, leg, "up_to");
-    }
-    if (sweeps && is_null(root, "total")) {
-        return batch_fail(parser, "total is null, so each leg would take up to its amount: give a "
-                                  "total, or remove the field if that is meant");
-    }
-    /* A program that writes every field has null for the other kinds of payment too. */
-    if (is_null(root, "hold_seconds") && !is_null(root, "refund") && !is_null(root, "capture")) {
-        return batch_fail(parser, "hold_seconds is null, which would pay at once: give the hold's "
-                                  "duration, or remove the field if that is meant");
     }
     null_keep(parser, root, "hold_seconds");
     null_keep(parser, root, "conditions");

@@ -30,7 +30,7 @@ async def a_null_that_would_move_more_rejects_the_file(run):
                 (follow("refund", hold, all_captures=True, amount=None, amounts=None), "is null"),
                 ({**sweep, "total": None}, "total is null"), ({**legs, "total": None}, "total is"),
                 ({**sweep, "total": ""}, "line 2: total"),
-                (payment("ann", "shop", 1) | {"hold_seconds": None}, "would pay at once")):
+                (payment("ann", "shop", 1) | {"hold_seconds": None}, "pays at once")):
             for options in ((), ("--dry-run",)):
                 done = send(payment("ann", "shop", 1), line, options=options, status=USAGE)
                 assert says in done.stderr, (line, done)
@@ -45,6 +45,16 @@ async def a_null_that_would_move_more_rejects_the_file(run):
             "debit,credit,amount,currency,effective_at", "ann,shop,1.00,EUR,2100-12-01",
             "ann,shop,2.00,EUR,"))
         assert "line 3 is the first with an empty effective_at" in done.stderr, done
+
+        for line, warns in ((follow("refund", sale, amount="1", amounts=None), False),
+                            (follow("refund", sale, amount=None), True),
+                            ({**sweep, "total": None}, True)):
+            for method, params in (("payment.create", line),
+                                   ("payment.batch", {"mode": "independent", "items": [line]})):
+                request = json.dumps({"method": method, "params": params})
+                for done in (node.tool("call", method, json.dumps(params)),
+                             node.tool("call", "--file", "-", lines=[request])):
+                    assert (" is null" in done.stderr) == warns, done
 
 
 @case(60)
