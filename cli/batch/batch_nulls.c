@@ -96,10 +96,6 @@ const char *batch_null_danger(const struct value *root)
     if (sweeps && is_null(root, "total")) {
         return "total is null, which lets each leg take up to its amount";
     }
-    /* A program that writes every field has null for the other kinds of payment too. */
-    if (is_null(root, "hold_seconds") && !is_null(root, "refund") && !is_null(root, "capture")) {
-        return "hold_seconds is null, which pays at once";
-    }
     return NULL;
 }
 

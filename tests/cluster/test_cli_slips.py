@@ -29,8 +29,7 @@ async def a_null_that_would_move_more_rejects_the_file(run):
                                        ("amounts", []), ("amounts", [None]))),
                 (follow("refund", hold, all_captures=True, amount=None, amounts=None), "is null"),
                 ({**sweep, "total": None}, "total is null"), ({**legs, "total": None}, "total is"),
-                ({**sweep, "total": ""}, "line 2: total"),
-                (payment("ann", "shop", 1) | {"hold_seconds": None}, "pays at once")):
+                ({**sweep, "total": ""}, "line 2: total")):
             for options in ((), ("--dry-run",)):
                 done = send(payment("ann", "shop", 1), line, options=options, status=USAGE)
                 assert says in done.stderr, (line, done)
