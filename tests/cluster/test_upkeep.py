@@ -6,6 +6,7 @@ import signal
 
 from cluster import free_ports, wait_until
 from harness import case
+from health import all_spare
 from membership import ends_well, paying
 from node_logs import logged
 
@@ -75,6 +76,7 @@ async def a_node_that_waits_learns_of_others_by_a_reload(run):
     cluster.signal(3, signal.SIGHUP)
     await logged(cluster, 3, "restarting, because cluster.conf names other nodes")
     await logged(cluster, 3, "the transferred ledger is intact")
+    await all_spare(cluster, 40)
 
 
 @case(30)
