@@ -307,6 +307,18 @@ const struct table_kind table_kinds[] = {
                             .decode = mark_decode,
                             .scrub = scrub_digest_mark,
                             .unowned = true},
+    /* By the number of a main account (ledger/rules/credit/credit_list.h). */
+    [TABLE_CREDITS] = {.name = "credits", .key = KEY_NUMBER, .scrub = scrub_credits},
+    /* Expiring accounts with money, by their due time. Their rows say which keys there are. */
+    [TABLE_EXPIRIES] = {.name = "expiries",
+                        .key = KEY_BYTES,
+                        .once = true,
+                        .ordered = true,
+                        .value_bytes = sizeof(uint64_t),
+                        .encode = number_encode,
+                        .decode = number_decode,
+                        .scrub = scrub_expiry,
+                        .unowned = true},
     [TABLE_ID_RUNS] = {.name = "id_runs", .key = KEY_BYTES},
     [TABLE_OLD_IDS] = {.name = "old_ids", .key = KEY_BYTES},
     [TABLE_REFERENCE_RUNS] = {.name = "reference_runs", .key = KEY_BYTES},

@@ -32,6 +32,9 @@ static const struct field_spec leg_result[] = {
     {"captured", TYPE_AMOUNT, false, "the part of a hold that was captured"},
     {"refunded", TYPE_AMOUNT, false,
      "the part that has been refunded; of a hold, from all its captures"},
+    {"lowered", TYPE_AMOUNT, false, "the part of a hold that lower has freed"},
+    {"excess", TYPE_AMOUNT, false,
+     "the part of captured that forced captures took beyond the hold"},
     {NULL},
 };
 

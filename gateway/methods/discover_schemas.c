@@ -128,10 +128,10 @@ static const struct {
     const char *name;
     const char *schema;
 } values[] = {
-    {"PaymentKind",
-     "{\"type\":\"string\",\"enum\":[\"hold\",\"capture\",\"release\",\"refund\",\"raise\"]}"},
+    {"PaymentKind", "{\"type\":\"string\",\"enum\":[\"hold\",\"capture\",\"release\",\"refund\","
+                    "\"raise\",\"lower\",\"expiry\"]}"},
     {"PaymentStatus", "{\"type\":\"string\",\"enum\":[\"posted\",\"pending\",\"refused\",\"held\","
-                      "\"captured\",\"released\",\"expired\",\"raised\"]}"},
+                      "\"captured\",\"released\",\"expired\",\"raised\",\"lowered\"]}"},
     {"LegAccount", "{\"type\":\"string\",\"pattern\":\"^[A-Za-z0-9:._-]{0,64}$\",\"description\":"
                    "\"empty in a refused refund or capture whose legs match no original\"}"},
     {"ClockState", "{\"type\":\"string\",\"enum\":[\"none\",\"sure\",\"held\",\"guess\"]}"},

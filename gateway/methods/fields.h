@@ -22,7 +22,7 @@ struct parent {
 
 #define PARENT_NONE ((struct parent){.item = -1, .leg = -1})
 
-enum { FIELDS_MAX = 22 };
+enum { FIELDS_MAX = 24 };
 
 struct fields {
     enum code code; /* CODE_OK, or the first failure (then *failure is set) */

@@ -99,7 +99,8 @@ enum {
     ACCOUNTS_EFFECTIVE,
     ACCOUNTS_LIMIT,
     ACCOUNTS_CURSOR,
-    ACCOUNTS_MIN_SEQ
+    ACCOUNTS_MIN_SEQ,
+    ACCOUNTS_MAIN = ACCOUNTS_MIN_SEQ + 3
 };
 
 static const struct field_spec account_list_specs[] = {
@@ -110,7 +111,21 @@ static const struct field_spec account_list_specs[] = {
     {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
     FIELDS_READ_MODE,
     FIELD_FINAL_SPEC,
+    {"main", TYPE_ACCOUNT_ID, false,
+     "list only the expiring accounts of this account, expired ones too"},
 };
+
+static void main_parse(struct fields *fields, struct query *query)
+{
+    struct text main = TEXT("");
+    if (fields_has(fields, ACCOUNTS_PREFIX)) {
+        fields_fail(fields, ACCOUNTS_MAIN, CODE_FIELDS_EXCLUSIVE,
+                    "main and prefix cannot be used together");
+    }
+    fields_account_id(fields, ACCOUNTS_MAIN, &main);
+    account_set(query, main);
+    query->of_main = true;
+}
 
 static enum code account_list_parse(const struct value *params, struct call *call, bool *immediate,
                                     struct failure *failure)
@@ -121,6 +136,10 @@ static enum code account_list_parse(const struct value *params, struct call *cal
     int64_t limit = LIST_ITEMS_DEFAULT;
     call_set_query(call, QUERY_ACCOUNT_LIST);
     fields_prefix(&fields, ACCOUNTS_PREFIX, &call->query);
+    if (fields_has(&fields, ACCOUNTS_MAIN)) {
+        main_parse(&fields, &call->query);
+    }
+    fields.count = ACCOUNTS_MAIN; /* fields_final reads the last one */
     fields_point(&fields, ACCOUNTS_AT, &call->query.to);
     fields_integer(&fields, ACCOUNTS_LIMIT, 1, LIST_ITEMS_MAX, &limit);
     fields_effective(&fields, ACCOUNTS_EFFECTIVE, &call->query);

@@ -19,7 +19,7 @@ static const struct field_spec payment_results[] = {
      "per account: account, posted, held, available; a replay has no held and available",
      .schema = "AccountBalance"},
     {"legs", TYPE_ARRAY, false,
-     "capture, release, refund, raise, or with up_to: per leg: debit, credit, amount, currency",
+     "with an original, up_to or use_expiring: per leg: debit, credit, amount, currency",
      .schema = "LegResult"},
 };
 

@@ -130,14 +130,15 @@ void fields_slot_time(struct fields *fields, uint32_t index, int64_t *time_ns);
 /* Of a payment that is not a plain one. */
 #define FIELDS_KIND                                                                                \
     {"kind", TYPE_STRING, false,                                                                   \
-     "hold, capture, release, refund or raise; omitted for a plain payment",                       \
+     "hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment",        \
      .schema = "PaymentKind"},                                                                     \
         {"original", TYPE_UUID, false,                                                             \
-         "capture, release, refund, raise: id of the original payment"},                           \
-        {"force", TYPE_BOOLEAN, false,                                                             \
-         "true: a forced refund, which ignores freezes and overdraft limits"},                     \
+         "capture, release, refund, raise, lower: id of the original payment"},                    \
+        {"force", TYPE_BOOLEAN, false, "true: it ignores freezes and overdraft limits"},           \
         {"keep", TYPE_BOOLEAN, false, "true: a capture that leaves the rest held"},                \
         {"all_captures", TYPE_BOOLEAN, false, "true: a refund whose original is a hold"},          \
+        {"use_expiring", TYPE_BOOLEAN, false, "true: a payment or hold that spends credit first"}, \
+        {"expiring", TYPE_TURNOVER, false, "the unexpired credit of its main account afterwards"}, \
         {"pending_seq", TYPE_INTEGER, false, "seq at which the payment became pending approval"},  \
         {"approvals", TYPE_ARRAY, false, "per rule that required approval: rule, need, by",        \
          .schema = "Approval"},                                                                    \

@@ -93,6 +93,8 @@ void command_request_write(struct json_writer *writer, const struct command *com
         again.account_update.has_if_seq = false;
     } else if (again.kind == COMMAND_USER_UPDATE) {
         again.user_update.has_if_seq = false;
+    } else if (again.kind == COMMAND_MANDATE_UPDATE || again.kind == COMMAND_RULE_UPDATE) {
+        again.rule_update.has_if_seq = false;
     }
     json_object_open(writer);
     json_field_string(writer, "method", command_row(command->kind)->method);

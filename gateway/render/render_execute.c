@@ -45,16 +45,16 @@ const char *payment_status_text(enum payment_status status)
         [PAYMENT_RELEASED] = "released", [PAYMENT_EXPIRED] = "expired",
         [PAYMENT_PENDING] = "pending",   [PAYMENT_APPROVED] = "posted",
         [PAYMENT_REFUSED] = "refused",   [PAYMENT_LAPSED] = "refused",
-        [PAYMENT_RAISED] = "raised"};
+        [PAYMENT_RAISED] = "raised",     [PAYMENT_LOWERED] = "lowered"};
     return texts[status];
 }
 
-void kind_write(struct json_writer *writer, const struct payment *payment)
+void kind_write(struct json_writer *writer, const struct outcome *outcome,
+                const struct payment *payment)
 {
-    if (payment_is_plain(payment)) {
-        return;
+    if (!payment_is_plain(payment)) {
+        json_field_string(writer, "kind", payment_kinds[payment->kind].name);
     }
-    json_field_string(writer, "kind", payment_kinds[payment->kind].name);
     if (payment_follows(payment)) {
         json_field_uuid(writer, "original", &payment->original);
     }
@@ -66,6 +66,12 @@ void kind_write(struct json_writer *writer, const struct payment *payment)
     }
     if (payment->keep) {
         json_field_boolean(writer, "keep", true);
+    }
+    if (payment->use_expiring && (payment_is_plain(payment) || payment->kind == KIND_HOLD)) {
+        json_field_boolean(writer, "use_expiring", true);
+    }
+    if (outcome->main.size > 0) {
+        json_field_u192(writer, "expiring", outcome->expiring);
     }
 }
 
@@ -132,7 +138,7 @@ bool payment_result_write(struct json_writer *writer, const struct outcome *outc
         json_field_uuid(writer, "id", &outcome->id);
     }
     if (!plain) {
-        kind_write(writer, &payment);
+        kind_write(writer, outcome, &payment);
     }
     status_field_write(writer, simulated ? "would" : "status", outcome, plain ? NULL : &payment);
     if (waited && !terse) {
@@ -145,7 +151,8 @@ bool payment_result_write(struct json_writer *writer, const struct outcome *outc
     if (!terse) {
         balances_write(writer, outcome);
     }
-    if (!terse && !plain && (simulated || payment_follows(&payment) || payment.up_to) &&
+    if (!terse && !plain &&
+        (simulated || payment_follows(&payment) || payment.up_to || payment.use_expiring) &&
         payment.legs_count > 0) {
         legs_write(writer, &payment);
     }

@@ -92,7 +92,8 @@ bool found_array_copy(struct json_writer *writer, const char *key, uint32_t coun
                       struct reader *reader);
 
 /* Of a payment that is not plain: "kind", and what it says of its original, as fields. */
-void kind_write(struct json_writer *writer, const struct payment *payment);
+void kind_write(struct json_writer *writer, const struct outcome *outcome,
+                const struct payment *payment);
 /* "status", and of a hold "ends_at"; payment NULL: a plain one. */
 void payment_status_write(struct json_writer *writer, const struct outcome *outcome,
                           const struct payment *payment);

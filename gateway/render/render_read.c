@@ -40,6 +40,17 @@ static void entries_write(struct json_writer *writer, const struct entry_shown e
     }
 }
 
+static void changes_write(struct json_writer *writer, const struct payment_shown *hold,
+                          uint32_t leg)
+{
+    if (hold->lowered[leg] != 0) {
+        json_field_u128(writer, "lowered", hold->lowered[leg]);
+    }
+    if (hold->excess[leg] != 0) {
+        json_field_u128(writer, "excess", hold->excess[leg]);
+    }
+}
+
 static void legs_write(struct json_writer *writer, const struct payment_shown *view,
                        const u128 *held)
 {
@@ -54,6 +65,9 @@ static void legs_write(struct json_writer *writer, const struct payment_shown *v
         }
         if (view->outcome.code == CODE_OK && payment_shown_raised(view, i) != 0) {
             json_field_u128(writer, "raised", view->raised[i]);
+        }
+        if (view->outcome.code == CODE_OK && payment_shown_has_changes(view)) {
+            changes_write(writer, view, i);
         }
         if (view->outcome.code == CODE_OK && view->payment.kind == KIND_HOLD &&
             view->taken[i] != 0) {
@@ -73,7 +87,7 @@ static void payment_head_write(struct json_writer *writer, const struct payment_
 {
     const struct outcome *outcome = &view->outcome;
     json_field_uuid(writer, "id", &outcome->id);
-    kind_write(writer, &view->payment);
+    kind_write(writer, outcome, &view->payment);
     if (view->original_reference.size > 0) {
         json_field_text(writer, "original_reference", view->original_reference);
     }
@@ -408,8 +422,8 @@ static struct text refused_param(enum code code, const struct query *query)
     if (query->kind == QUERY_SUM || query->kind == QUERY_SIMULATE) {
         return query->kind == QUERY_SUM ? TEXT("currency") : TEXT("items");
     }
-    if (query->reference_size > 0) {
-        return TEXT("reference");
+    if (query->reference_size > 0 || query->of_main) {
+        return query->of_main ? TEXT("main") : TEXT("reference");
     }
     return query->kind == QUERY_PAYMENT_LIST || query->kind == QUERY_RULE_LIST ? TEXT("account")
            : query->kind == QUERY_FOLLOWER_LIST                                ? TEXT("original")

@@ -18,6 +18,7 @@ static const char *const payment_types[] = {
     [EVENT_PENDING - EVENT_HELD] = "payment.pending",
     [EVENT_APPROVED - EVENT_HELD] = "payment.approved",
     [EVENT_RAISED - EVENT_HELD] = "payment.raised",
+    [EVENT_LOWERED - EVENT_HELD] = "payment.lowered",
 };
 
 const char *event_type_name(uint32_t type)
@@ -51,6 +52,7 @@ uint32_t event_type_of(const struct decision *decision, const struct payment *pa
     return decision->code != CODE_OK     ? EVENT_REFUSED
            : payment->kind == KIND_HOLD  ? EVENT_HELD
            : payment->kind == KIND_RAISE ? EVENT_RAISED
+           : payment->kind == KIND_LOWER ? EVENT_LOWERED
            : payment->kind == KIND_END   ? EVENT_EXPIRED
            : payment_releases(payment)   ? EVENT_RELEASED
                                          : (enum event_type)COMMAND_PAYMENT;

@@ -22,6 +22,7 @@ enum event_type {
     EVENT_PENDING,
     EVENT_APPROVED, /* and waits on */
     EVENT_RAISED,
+    EVENT_LOWERED,
     EVENT_TYPES
 };
 

@@ -52,7 +52,10 @@ static void ended_message(const struct outcome *outcome, struct buffer *out)
 void misfit_message(const struct outcome *outcome, struct buffer *out)
 {
     const struct misfit *misfit = &outcome->misfit;
-    const char *kind = misfit->kind == KIND_PLAIN ? "payment" : payment_kinds[misfit->kind].name;
+    const char *kind = misfit->kind == KIND_PLAIN    ? "payment"
+                       : misfit->kind == KIND_LOWER  ? "lowering"
+                       : misfit->kind == KIND_EXPIRY ? "credit expiry"
+                                                     : payment_kinds[misfit->kind].name;
     assert(code_has_misfit(outcome->code));
     if (outcome->code == CODE_HOLD_ENDED) {
         ended_message(outcome, out);
@@ -70,10 +73,11 @@ void misfit_message(const struct outcome *outcome, struct buffer *out)
     } else if (outcome->field == FIELD_ALL_CAPTURES) {
         write_format(out, "it is a %s: with all_captures, refund must name a hold", kind);
     } else if (outcome->field == FIELD_AMOUNTS) {
-        write_format(out, "that %s has %u leg%s: give one amount for each in `amounts`, or none",
-                     kind, misfit->legs_count, misfit->legs_count == 1 ? "" : "s");
+        write_format(out, "that %s has %u leg%s: give one amount for each in `amounts`", kind,
+                     misfit->legs_count, misfit->legs_count == 1 ? "" : "s");
     } else if (outcome->field != FIELD_REFUND) {
-        write_format(out, "it is a %s: only a hold can be captured or released", kind);
+        write_format(out, "it is a %s: only a hold can be %s", kind,
+                     outcome->field == FIELD_LOWER ? "lowered" : "captured or released");
     } else if (misfit->kind == KIND_HOLD) {
         write_format(out, "%s", MISFIT_NOT_CAPTURED);
     } else if (misfit->kind == KIND_PLAIN) {

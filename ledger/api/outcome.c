@@ -19,13 +19,19 @@ enum {
     OUTCOME_HAS_PAYMENT = 16,
     OUTCOME_HAS_STATUS = 32,
     OUTCOME_KEEPS_ID = 64,
-    OUTCOME_FLAGS_ALL = 127
+    OUTCOME_HAS_MAIN = 128
 };
 
 enum { ROW_HAS_REST = 1, ROW_UNLIMITED = 2, ROW_FLAGS_ALL = 3 };
 
 /* Beside an account's state. Nodes of feature level 1 never meet it. */
-enum { ACCOUNT_HAS_METADATA = 128, ACCOUNT_METADATA_ERASED = 64, ACCOUNT_HAS_TIER = 32 };
+enum {
+    ACCOUNT_HAS_METADATA = 128,
+    ACCOUNT_METADATA_ERASED = 64,
+    ACCOUNT_HAS_TIER = 32,
+    ACCOUNT_EXPIRES = 16,
+    ACCOUNT_IS_MAIN = 8
+};
 
 /* An account id, a currency code, or a reference. */
 enum { SUBJECT_BYTES_MAX = REFERENCE_BYTES_MAX };
@@ -96,6 +102,7 @@ static uint8_t flags_of(const struct outcome *outcome)
 {
     return (uint8_t)((outcome->replayed ? OUTCOME_REPLAYED : 0) |
                      (outcome->keeps_id ? OUTCOME_KEEPS_ID : 0) |
+                     (outcome->main.size > 0 ? OUTCOME_HAS_MAIN : 0) |
                      (outcome->short_form ? OUTCOME_SHORT_FORM : 0) |
                      (has_detail(outcome) ? OUTCOME_HAS_DETAIL : 0) |
                      (outcome->needed != 0 ? OUTCOME_HAS_AMOUNTS : 0) |
@@ -155,6 +162,10 @@ void outcome_write(struct buffer *out, const struct outcome *outcome)
     if ((flags & OUTCOME_HAS_STATUS) != 0) {
         write_u8(out, (uint8_t)outcome->status);
     }
+    if ((flags & OUTCOME_HAS_MAIN) != 0) {
+        write_text(out, outcome->main);
+        write_u192(out, outcome->expiring);
+    }
     if (has_rows(outcome)) {
         assert(outcome->rows_count <= OUTCOME_ROWS_MAX);
         write_u8(out, (uint8_t)outcome->rows_count);
@@ -202,6 +213,13 @@ static bool status_read(struct reader *reader, struct outcome *outcome)
                 : outcome->code == CODE_OK || outcome->code == CODE_HOLD_ENDED);
 }
 
+static bool main_read(struct reader *reader, struct outcome *outcome)
+{
+    const bool valid = read_account_id(reader, &outcome->main);
+    outcome->expiring = read_u192(reader);
+    return valid;
+}
+
 static bool original_read(struct reader *reader, struct standing *original)
 {
     if (!read_number(reader, SEQ_MAX, &original->seq)) {
@@ -236,6 +254,7 @@ static void outcome_clear(struct outcome *outcome)
     outcome->original = (struct standing){0};
     outcome->misfit = (struct misfit){0};
     outcome->status = PAYMENT_PLAIN;
+    outcome->main.size = 0;
     outcome->rows_count = 0;
     outcome->id = (struct uuid){0};
 }
@@ -248,7 +267,7 @@ enum status outcome_read(struct reader *reader, struct outcome *outcome)
     const uint8_t kind = read_u8(reader);
     const uint8_t flags = read_u8(reader);
     if (reader->failed || (code != CODE_OK && code_info((enum code)code) == NULL) ||
-        command_row(kind) == NULL || flags > OUTCOME_FLAGS_ALL) {
+        command_row(kind) == NULL) {
         return STATUS_INVALID;
     }
     outcome->code = (enum code)code;
@@ -292,13 +311,45 @@ enum status outcome_read(struct reader *reader, struct outcome *outcome)
     if (code_has_misfit(outcome->code) && !misfit_read(reader, &outcome->misfit)) {
         return STATUS_INVALID;
     }
-    if ((flags & OUTCOME_HAS_STATUS) != 0 && !status_read(reader, outcome)) {
-        return STATUS_INVALID;
-    }
-    if (has_rows(outcome) && !rows_read(reader, outcome)) {
+    if (((flags & OUTCOME_HAS_STATUS) != 0 && !status_read(reader, outcome)) ||
+        ((flags & OUTCOME_HAS_MAIN) != 0 && !main_read(reader, outcome)) ||
+        (has_rows(outcome) && !rows_read(reader, outcome))) {
         return STATUS_INVALID;
     }
     return reader->failed ? STATUS_INVALID : STATUS_OK;
+}
+
+static void credit_write(struct buffer *out, const struct account_shown *view)
+{
+    if (view->main.size > 0) {
+        write_text(out, name_text(&view->main));
+        write_text(out, name_text(&view->pays));
+        write_text(out, name_text(&view->expires_to));
+        write_time(out, view->expires_ns);
+    }
+    if (view->is_main) {
+        write_u192(out, view->expiring);
+        write_time(out, view->next_expiry_ns);
+    }
+}
+
+static bool credit_read(struct reader *reader, uint8_t flags, struct account_shown *view)
+{
+    struct own_name *const names[] = {&view->main, &view->pays, &view->expires_to};
+    for (size_t i = 0; (flags & ACCOUNT_EXPIRES) != 0 && i < ARRAY_COUNT(names); i++) {
+        const struct text name = read_text(reader, ACCOUNT_ID_BYTES_MAX);
+        if (reader->failed || !pattern_valid(name)) {
+            return false;
+        }
+        name_set(names[i], name);
+    }
+    view->expires_ns = (flags & ACCOUNT_EXPIRES) != 0 ? read_time(reader) : 0;
+    view->is_main = (flags & ACCOUNT_IS_MAIN) != 0;
+    if (view->is_main) {
+        view->expiring = read_u192(reader);
+        view->next_expiry_ns = read_time(reader);
+    }
+    return !reader->failed && view->expires_ns >= 0 && view->next_expiry_ns >= 0;
 }
 
 void account_shown_write(struct buffer *out, const struct account_shown *view)
@@ -310,7 +361,9 @@ void account_shown_write(struct buffer *out, const struct account_shown *view)
     write_u8(out, view->scale);
     write_u8(out, (uint8_t)(view->state | (view->metadata_seq != 0 ? ACCOUNT_HAS_METADATA : 0U) |
                             (view->metadata_erased ? ACCOUNT_METADATA_ERASED : 0U) |
-                            (view->tier.size > 0 ? ACCOUNT_HAS_TIER : 0U)));
+                            (view->tier.size > 0 ? ACCOUNT_HAS_TIER : 0U) |
+                            (view->main.size > 0 ? ACCOUNT_EXPIRES : 0U) |
+                            (view->is_main ? ACCOUNT_IS_MAIN : 0U)));
     if (view->tier.size > 0) {
         write_text(out, view->tier);
     }
@@ -333,6 +386,7 @@ void account_shown_write(struct buffer *out, const struct account_shown *view)
     write_varint(out, view->seq);
     write_varint(out, view->term);
     write_time(out, view->time_ns);
+    credit_write(out, view);
 }
 
 enum status account_shown_read(struct reader *reader, struct account_shown *view)
@@ -344,7 +398,8 @@ enum status account_shown_read(struct reader *reader, struct account_shown *view
     }
     read.scale = read_u8(reader);
     const uint8_t flags = read_u8(reader);
-    unsigned state = flags & ~(unsigned)(ACCOUNT_HAS_METADATA | ACCOUNT_HAS_TIER);
+    unsigned state = flags & ~(unsigned)(ACCOUNT_HAS_METADATA | ACCOUNT_HAS_TIER | ACCOUNT_EXPIRES |
+                                         ACCOUNT_IS_MAIN);
     if ((flags & ACCOUNT_HAS_TIER) != 0 &&
         (!read_account_id(reader, &read.tier) || !tier_valid(read.tier))) {
         return STATUS_INVALID;
@@ -378,7 +433,7 @@ enum status account_shown_read(struct reader *reader, struct account_shown *view
     }
     read.term = read_varint(reader);
     read.time_ns = read_time(reader);
-    if (reader->failed) {
+    if (!credit_read(reader, flags, &read)) {
         return STATUS_INVALID;
     }
     *view = read;

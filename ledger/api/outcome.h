@@ -6,6 +6,7 @@
 #define LEDGER_OUTCOME_H
 
 #include "ledger/api/misfit.h"
+#include "ledger/model/rule.h"
 #include "ledger/model/wait.h"
 
 /* One account after the whole payment. */
@@ -61,6 +62,11 @@ struct outcome {
      * of the hold. */
     enum payment_status status;
 
+    /* With use_expiring: the main account, and its credit afterwards. Empty: it is not shown. In
+     * not_allowed it is the subject, if that is an expiring account. */
+    struct text main;
+    struct u192 expiring;
+
     /* posted payment; account_not_empty: the account, all that is held there in `held` */
     uint32_t rows_count;
     struct outcome_row rows[OUTCOME_ROWS_MAX];
@@ -101,6 +107,13 @@ struct account_shown {
     uint64_t seq;     /* of its opening */
     uint64_t term;
     int64_t time_ns;
+    /* Of an expiring account; else `main` is empty. */
+    struct own_name main, pays, expires_to;
+    int64_t expires_ns;
+    /* Of a main account. */
+    bool is_main;
+    struct u192 expiring;
+    int64_t next_expiry_ns; /* INT64_MAX: none */
 };
 
 struct currency_shown {
@@ -131,9 +144,11 @@ struct payment_shown {
     struct outcome outcome; /* code, seq, term, time, detail; rows as recorded (posted only) */
     struct payment payment; /* as it was asked for, with names */
     struct entry_shown entries[2 * LEGS_MAX]; /* if it made any: leg 0 debit, leg 0 credit ... */
-    u128 taken[LEGS_MAX];    /* posted only, of each leg: refunded since, or captured of a hold */
-    u128 raised[LEGS_MAX];   /* only of a hold with payment.has_end */
-    u128 refunded[LEGS_MAX]; /* only of a hold: with all_captures, and from its captures */
+    u128 taken[LEGS_MAX];  /* posted only, of each leg: refunded since, or captured of a hold */
+    u128 raised[LEGS_MAX]; /* only of a hold with payment.has_end, as the next two */
+    u128 lowered[LEGS_MAX];
+    u128 excess[LEGS_MAX];
+    u128 refunded[LEGS_MAX];        /* only of a hold: with all_captures, and from its captures */
     struct text original_reference; /* of what it follows, posted only; empty: none, or an event */
     struct sender_shown by;
     struct wait_shown wait; /* where its status says that it waited */
@@ -144,9 +159,14 @@ static inline bool payment_shown_has_entries(const struct payment_shown *view)
     return payment_makes_entries(&view->payment, view->outcome.code, view->outcome.status);
 }
 
+static inline bool payment_shown_has_changes(const struct payment_shown *view)
+{
+    return view->payment.has_end && view->payment.kind == KIND_HOLD;
+}
+
 static inline u128 payment_shown_raised(const struct payment_shown *view, uint32_t leg)
 {
-    return view->payment.has_end && view->payment.kind == KIND_HOLD ? view->raised[leg] : 0;
+    return payment_shown_has_changes(view) ? view->raised[leg] : 0;
 }
 
 static inline u128 payment_shown_refunded(const struct payment_shown *view, uint32_t leg)

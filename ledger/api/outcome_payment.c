@@ -41,6 +41,10 @@ void payment_shown_write(struct buffer *out, const struct payment_shown *view)
         if (view->payment.has_end) {
             write_varint128(out, payment_shown_raised(view, i));
         }
+        if (payment_shown_has_changes(view)) {
+            write_varint128(out, view->lowered[i]);
+            write_varint128(out, view->excess[i]);
+        }
     }
     if (view->outcome.code == CODE_OK && payment_follows(&view->payment)) {
         write_text(out, view->original_reference);
@@ -71,8 +75,10 @@ enum status payment_shown_read(struct reader *reader, struct payment_shown *view
         view->taken[i] = read_varint128(reader);
         view->refunded[i] = view->payment.kind == KIND_HOLD ? read_varint128(reader) : 0;
         view->raised[i] = view->payment.has_end ? read_varint128(reader) : 0;
+        view->lowered[i] = payment_shown_has_changes(view) ? read_varint128(reader) : 0;
+        view->excess[i] = payment_shown_has_changes(view) ? read_varint128(reader) : 0;
         if (reader->failed || view->raised[i] != payment_shown_raised(view, i) ||
-            view->taken[i] > view->payment.legs[i].amount + view->raised[i]) {
+            view->taken[i] > view->payment.legs[i].amount + view->raised[i] + view->excess[i]) {
             return STATUS_INVALID;
         }
     }

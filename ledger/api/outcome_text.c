@@ -37,6 +37,9 @@ static const struct {
 } rule_texts[] = {
     {CODE_MISSING_FIELD, FIELD_CURRENCY, "is required with max"},
     {CODE_MISSING_FIELD, FIELD_MAX, "is required with per"},
+    {CODE_MISSING_FIELD, FIELD_TIER, "is required with counts_all_tiers"},
+    {CODE_FIELD_INVALID, FIELD_MAX,
+     "a mandate without a limit cannot gain one: create a new mandate, and end this one"},
     {CODE_MISSING_FIELD, FIELD_APPROVERS, "are required with need and within_seconds"},
     {CODE_FIELD_INVALID, FIELD_NEED, "must be 1 to the number of approvers"},
     {CODE_FIELD_INVALID, FIELD_WITHIN_SECONDS, "must be 1 to 34560000 (400 days)"},
@@ -56,15 +59,22 @@ static bool rule_message(const struct outcome *outcome, struct buffer *out)
     if (shown != SHOWN_MANDATE && shown != SHOWN_RULE) {
         return false;
     }
+    const bool updates =
+        outcome->kind == COMMAND_MANDATE_UPDATE || outcome->kind == COMMAND_RULE_UPDATE;
+    if (updates && outcome->code == CODE_MISSING_FIELD) {
+        write_format(out, "the update changes nothing: give max or %s",
+                     shown == SHOWN_RULE ? "counts_forced" : "until");
+        return true;
+    }
     if (outcome->code == CODE_NOT_FOUND) {
-        write_format(out, "there is no such %s: ",
+        write_format(out, "there is no such %s%s: ", updates ? "active " : "",
                      outcome->field != FIELD_ID ? "user"
                      : shown == SHOWN_RULE      ? "rule"
                                                 : "mandate");
         write_bytes(out, outcome->subject.data, outcome->subject.size);
         return true;
     }
-    if (outcome->code == CODE_NOT_ALLOWED && shown == SHOWN_MANDATE) {
+    if (outcome->code == CODE_NOT_ALLOWED && shown == SHOWN_MANDATE && !updates) {
         write_format(out,
                      "only an administrator, or a user who can pay from all of `debit` and uses an "
                      "id under its own name (NAME:...), can create or end a mandate%s",
@@ -84,12 +94,15 @@ static bool rule_message(const struct outcome *outcome, struct buffer *out)
 
 /* Who may, where a role allows a part of a command. */
 static const char *const allowed_texts[COMMAND_KINDS] = {
-    [COMMAND_ACCOUNT_OPEN] = "the role pay can open only its own accounts, credit-normal and "
-                             "without an overdraft, and with a tier only if its `may` allows that; "
-                             "other accounts require an administrator",
+    [COMMAND_ACCOUNT_OPEN] =
+        "the role pay can open only its own accounts, credit-normal and "
+        "without an overdraft, and with a tier only if its `may` allows that; "
+        "an expiring account requires expire in `may`, and owning main and expires_to; "
+        "other accounts require an administrator",
     [COMMAND_ACCOUNT_UPDATE] =
         "an operator can only freeze an account; a pay user can set the metadata of its own "
-        "accounts, and their state or tier if its `may` allows that; other changes, such as "
+        "accounts, and their state, tier or expiry if its `may` allows that; other changes, such "
+        "as "
         "reopening, require an administrator",
     [COMMAND_USER_CREATE] =
         "the role pay can create only users with role read, an id under its own name (NAME:...), "
@@ -101,6 +114,9 @@ static const char *const allowed_texts[COMMAND_KINDS] = {
     [COMMAND_CURRENCY_CREATE] = "creating a currency requires the role admin",
     [COMMAND_LEVEL_RAISE] = "raising the feature level requires the role operate or admin",
     [COMMAND_RULE_CREATE] = "creating a rule requires the role admin",
+    [COMMAND_RULE_UPDATE] = "changing a rule requires the role admin",
+    [COMMAND_MANDATE_UPDATE] = ("only an administrator, or the user who granted the mandate and "
+                                "could still grant it, can change it"),
     [COMMAND_RULE_END] = "ending a rule requires the role admin",
     [COMMAND_METADATA_ERASE] = "erasing metadata requires the role admin",
     [COMMAND_PERIOD_SET] = ("changing the period settings requires the role admin; period in the "
@@ -120,7 +136,11 @@ static bool user_message(const struct outcome *outcome, struct buffer *out)
     if (outcome->code == CODE_NOT_ALLOWED && outcome->kind == COMMAND_PAYMENT &&
         outcome->field == FIELD_NONE) {
         text = "a payment requires the role pay or a mandate; force requires an administrator, or "
-               "force in the user's `may`";
+               "in the user's `may` force for a refund and force_pay otherwise";
+    }
+    if (outcome->code == CODE_NOT_ALLOWED && outcome->field == FIELD_LOWER) {
+        text = "only a user who owns all credit accounts of a hold can lower it; a mandate is not "
+               "enough";
     }
     if (outcome->code == CODE_NOT_ALLOWED &&
         (outcome->field == FIELD_CAPTURE || outcome->field == FIELD_RELEASE)) {
@@ -129,7 +149,8 @@ static bool user_message(const struct outcome *outcome, struct buffer *out)
                 ? "only a user who owns all credit accounts of a hold can release it; a mandate is "
                   "not enough"
                 : "a partial capture requires all credit accounts of the hold, or a point-of-sale "
-                  "mandate for them; a user who may pay its legs can capture it in full";
+                  "mandate for them; a user who may pay its legs can capture it in full; with "
+                  "force it must own every account that the capture lowers";
     }
     if (outcome->code == CODE_FIELD_INVALID && outcome->field == FIELD_MAY) {
         text = "only a user with the role pay can have these permissions; period is also for read "
@@ -161,6 +182,7 @@ static void mismatch_message(enum payment_status earlier, struct buffer *out)
         [PAYMENT_CAPTURED] = "was paid by a capture",
         [PAYMENT_HELD] = "is on hold and can still be paid",
         [PAYMENT_RAISED] = "raised a hold, which may be paid",
+        [PAYMENT_LOWERED] = "lowered a hold",
         [PAYMENT_PENDING] = "is pending approval and can still be paid",
         [PAYMENT_RELEASED] = "was released, so only earlier captures were paid",
         [PAYMENT_EXPIRED] = "has expired, so only earlier captures were paid",
@@ -199,6 +221,10 @@ static void other_message(const struct outcome *outcome, struct buffer *out)
     }
     if (outcome->code == CODE_EXCEEDS_ORIGINAL && outcome->needed == 0) {
         write_format(out, "nothing is left of the payment"); /* its first leg was 0 */
+        return;
+    }
+    if (outcome->code == CODE_EXCEEDS_ORIGINAL && (u128)outcome->available == outcome->needed) {
+        write_format(out, "this is all that is left of the hold: release it instead");
         return;
     }
     if (outcome->code == CODE_EXCEEDS_ORIGINAL) {
@@ -293,6 +319,47 @@ static bool period_message(const struct outcome *outcome, struct buffer *out)
     return text != NULL;
 }
 
+/* What only the commands of accounts are told, about expiring accounts. */
+static const struct {
+    enum code code;
+    enum field field; /* FIELD_NONE: any other */
+    const char *text;
+} credit_texts[] = {
+    {CODE_MISSING_FIELD, FIELD_NONE,
+     "an expiring account needs main, pays, expires_at and expires_to"},
+    {CODE_FIELD_INVALID, FIELD_MAIN,
+     "must be a credit-normal account in the same currency that does not expire"},
+    {CODE_FIELD_INVALID, FIELD_EXPIRES_TO,
+     "must be an account in the same currency that does not expire, and not the main account"},
+    {CODE_FIELD_INVALID, FIELD_EXPIRES_AT,
+     "only an expiring account that has not expired yet can get a new expiry"},
+    {CODE_FIELD_INVALID, FIELD_NONE,
+     "an expiring account is credit-normal, has no overdraft or tier, and cannot be closed"},
+    {CODE_TOO_MANY, FIELD_MAIN, "the main account has 63 accounts that have not expired"},
+};
+
+static bool credit_message(const struct outcome *outcome, struct buffer *out)
+{
+    if (outcome->code == CODE_NOT_ALLOWED && outcome->main.size > 0) {
+        write_format(out,
+                     "%.*s is an expiring account: spend it from its main account with "
+                     "use_expiring. To name it, a user needs expire in its `may`, and must own it, "
+                     "its main account and expires_to",
+                     (int)outcome->main.size, outcome->main.data);
+        return true;
+    }
+    const bool of_account =
+        outcome->kind == COMMAND_ACCOUNT_OPEN || outcome->kind == COMMAND_ACCOUNT_UPDATE;
+    for (size_t i = 0; of_account && i < ARRAY_COUNT(credit_texts); i++) {
+        if (credit_texts[i].code == outcome->code &&
+            (credit_texts[i].field == outcome->field || credit_texts[i].field == FIELD_NONE)) {
+            write_format(out, "%s", credit_texts[i].text);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* not_allowed, where the subject is the account that a leg lacks. */
 static void leg_message(const struct outcome *outcome, struct buffer *out)
 {
@@ -323,6 +390,9 @@ static void leg_message(const struct outcome *outcome, struct buffer *out)
 
 void outcome_message(const struct outcome *outcome, struct buffer *out)
 {
+    if (credit_message(outcome, out)) {
+        return;
+    }
     if (outcome->code == CODE_LIMIT_EXCEEDED && outcome->subject.size > 0 && outcome->needed != 0) {
         limit_message(outcome, out);
     } else if (outcome_sweep_short(outcome)) {

@@ -35,6 +35,7 @@ struct line_shown {
     struct uuid payment;
     bool refund, capture; /* it gives back another payment, or takes what was held by it: */
     struct uuid original; /* this one */
+    bool expiry;
     struct text original_reference; /* as read_original_reference() has it; empty: none */
     struct text reference;          /* empty: none */
     struct text counterpart; /* the only other account of its legs here; empty: there are several */

@@ -59,6 +59,7 @@ struct query {
     /* PAYMENT_GET; FOLLOWER_LIST: the payment that they followed; ID_LIST: the first */
     struct uuid id;
     struct uuid id_last; /* ID_LIST */
+    bool of_main;        /* ACCOUNT_LIST: the expiring accounts of `account` */
     bool pending;        /* HOLD_LIST: no holds, but payments that wait for approval */
     bool oldest_first;   /* PAYMENT_LIST, EVENT_LIST */
     /* PAYMENT_LIST, STATEMENT, EVENT_LIST: what came after it; now: from the beginning */

@@ -58,7 +58,7 @@ enum status ledger_execute_alone(struct ledger *ledger, int64_t time_ns, enum re
     struct item item = {.request = request};
     ledger->applying_ns = time_ns;
     view->entry_id = entry_id_make(ledger);
-    classify(view, &command, &item);
+    classify(view, time_ns, &command, &item);
     status = view->error != STATUS_OK            ? view->error
              : item.disposition == ITEM_IN_ENTRY ? execute_new(ledger, &execution, &command, &item)
                                                  : answer_looked_up(ledger, &item);

@@ -5,15 +5,13 @@
 #include "ledger/engine/internal.h"
 
 #include "base/check.h"
-#include "ledger/api/user_shown.h"
-#include "ledger/model/codec.h"
+#include "ledger/model/extras.h"
+#include "ledger/model/rule.h"
 #include "ledger/read/read.h"
-#include "ledger/read/read_rules.h"
 #include "ledger/read/read_wait.h"
 #include "ledger/rules/period.h"
 
-/* Everything but the rows, which count nothing until they are filled in. */
-static void outcome_begin(struct outcome *outcome, const struct item *item)
+void outcome_begin(struct outcome *outcome, const struct item *item)
 {
     outcome->code = CODE_OK;
     outcome->kind = item->kind;
@@ -35,6 +33,7 @@ static void outcome_begin(struct outcome *outcome, const struct item *item)
     outcome->original = (struct standing){0};
     outcome->misfit = (struct misfit){0};
     outcome->status = PAYMENT_PLAIN;
+    outcome->main.size = 0;
     outcome->rows_count = 0;
 }
 
@@ -42,7 +41,7 @@ static void outcome_begin(struct outcome *outcome, const struct item *item)
  * request->code follows what is added: as long as every command shares the code of a loss, it is
  * the request's own, and answer_finish leaves the outcomes out.
  */
-static void outcome_add(struct ledger_request *request, const struct outcome *outcome)
+void outcome_add(struct ledger_request *request, const struct outcome *outcome)
 {
     if (outcome->code != request->code) {
         request->code = CODE_OK;
@@ -57,196 +56,6 @@ static void outcome_add(struct ledger_request *request, const struct outcome *ou
     }
     outcome_write(&request->outcomes, outcome);
     request->outcomes_count++;
-}
-
-/* The head of an answer that shows an object. decision NULL: it was made before, as it says. */
-static void object_add(const struct item *item, const struct decision *decision, uint64_t seq,
-                       uint64_t term, int64_t time_ns)
-{
-    struct outcome outcome;
-    outcome_begin(&outcome, item);
-    outcome.replayed = decision == NULL;
-    outcome.seq = decision == NULL ? seq : decision->seq;
-    outcome.term = decision == NULL ? term : decision->term;
-    outcome.time_ns = decision == NULL ? time_ns : decision->time_ns;
-    outcome_add(item->request, &outcome);
-}
-
-static bool answer_currency(struct view *view, const struct item *item,
-                            const struct decision *decision)
-{
-    uint32_t number = 0;
-    struct currency currency;
-    struct currency_shown shown;
-    if (!state_currency_number(view, item->subject, &number) ||
-        !state_currency(view, number, &currency)) {
-        return false;
-    }
-    object_add(item, decision, currency.seq, currency.term, currency.time_ns);
-    currency_shown_of(&currency, &shown);
-    currency_shown_write(&item->request->outcomes, &shown);
-    return true;
-}
-
-static bool answer_account(struct view *view, const struct item *item,
-                           const struct decision *decision)
-{
-    uint64_t number = 0;
-    struct account account;
-    struct currency currency;
-    struct account_shown shown;
-    if (!state_account_number(view, item->subject, &number) ||
-        !state_account(view, number, &account) ||
-        !state_currency(view, account.currency, &currency)) {
-        return false;
-    }
-    if (command_row(item->kind)->does == DOES_CHANGE) {
-        object_add(item, decision, 0, 0, 0); /* a change that was none has no seq */
-    } else {
-        object_add(item, decision, account.seq, account.term, account.time_ns);
-    }
-    account_shown_of(&account, &currency, &shown);
-    shown.metadata = state_account_metadata(view, &account, &shown.metadata_erased);
-    account_shown_write(&item->request->outcomes, &shown);
-    return view->error == STATUS_OK;
-}
-
-static bool answer_user(struct view *view, const struct item *item, const struct decision *decision)
-{
-    uint64_t number = 0;
-    struct user user;
-    struct user maker = {0};
-    if (!state_user_number(view, item->subject, &number) || !state_user(view, number, &user) ||
-        (user.maker != 0 && !state_user(view, user.maker, &maker))) {
-        return false;
-    }
-    if (command_row(item->kind)->does == DOES_CHANGE) {
-        object_add(item, decision, 0, 0, 0); /* a change that was none has no seq */
-    } else {
-        object_add(item, decision, user.seq, user.term, user.time_ns);
-    }
-    user_shown_write(&item->request->outcomes, &user, text_of(maker.id));
-    return true;
-}
-
-static bool answer_rule(struct ledger *ledger, const struct item *item,
-                        const struct decision *decision)
-{
-    struct view *view = &ledger->store_view.view;
-    struct rule rule;
-    struct rule_shown shown;
-    struct record made = {0}; /* an end that was none has no seq */
-    if (!state_rule_named(view, item->subject, &rule)) {
-        return false;
-    }
-    if (command_row(item->kind)->does != DOES_CHANGE) {
-        view_fail(view, store_referred(store_record(ledger->txn, rule.seq, &made)));
-    }
-    view_fail(view, read_rule_shown(ledger->txn, &rule, ledger->applying_ns, &shown));
-    if (view->error != STATUS_OK) {
-        return false;
-    }
-    object_add(item, decision, made.decision.seq, made.decision.term, made.decision.time_ns);
-    rule_shown_write(&item->request->outcomes, &shown);
-    return true;
-}
-
-/* Who closes the ledger sees who can open it again, and what anybody may have let himself pay. */
-static bool answer_access(struct ledger *ledger, const struct item *item,
-                          const struct decision *decision)
-{
-    struct view *view = &ledger->store_view.view;
-    struct access_rules rules;
-    struct user users[ADMINS_MAX];
-    state_access(view, &rules);
-    struct access_shown shown = {.closed = rules.closed, .admins_count = rules.admins_count};
-    for (uint32_t i = 0; i < rules.admins_count; i++) {
-        if (!state_user(view, rules.admins[i], &users[i])) {
-            return false;
-        }
-        shown.admins[i] = (struct text){.data = users[i].id, .size = users[i].id_size};
-    }
-    view_fail(view, read_keyless_mandates(ledger->txn, ledger->applying_ns, &shown));
-    if (view->error != STATUS_OK) {
-        return false;
-    }
-    object_add(item, decision, 0, 0, 0);
-    access_shown_write(&item->request->outcomes, &shown);
-    return true;
-}
-
-static bool answer_level(struct ledger *ledger, const struct item *item,
-                         const struct decision *decision)
-{
-    object_add(item, decision, 0, 0, 0); /* no command stands for a level that was there */
-    write_varint(&item->request->outcomes, view_level(&ledger->store_view.view));
-    return true;
-}
-
-/* An erasure is never a replay, so it has a decision. */
-static bool answer_erasure(struct view *view, const struct item *item,
-                           const struct decision *decision)
-{
-    struct command command;
-    assert(decision != NULL);
-    if (!state_command(view, decision->seq, &command)) {
-        return false;
-    }
-    object_add(item, decision, 0, 0, 0);
-    write_varint(&item->request->outcomes, command.metadata_erase.record);
-    write_time(&item->request->outcomes, command.metadata_erase.record_ns);
-    return true;
-}
-
-static bool answer_period(struct view *view, const struct item *item,
-                          const struct decision *decision)
-{
-    uint8_t room[PERIOD_BYTES_MAX];
-    const struct text settings = period_settings_bytes(period_settings(view), room);
-    object_add(item, decision, 0, 0, 0);
-    write_bytes(&item->request->outcomes, settings.data, settings.size);
-    return view->error == STATUS_OK;
-}
-
-/* Shows what the command made or changed, as it stands now. */
-static enum status answer_object(struct ledger *ledger, const struct item *item,
-                                 const struct decision *decision)
-{
-    struct view *view = &ledger->store_view.view;
-    bool found = false;
-    switch (command_row(item->kind)->shown) {
-    case SHOWN_ACCOUNT:
-        found = answer_account(view, item, decision);
-        break;
-    case SHOWN_CURRENCY:
-        found = answer_currency(view, item, decision);
-        break;
-    case SHOWN_LEVEL:
-        found = answer_level(ledger, item, decision);
-        break;
-    case SHOWN_USER:
-        found = answer_user(view, item, decision);
-        break;
-    case SHOWN_ACCESS:
-        found = answer_access(ledger, item, decision);
-        break;
-    case SHOWN_ERASURE:
-        found = answer_erasure(view, item, decision);
-        break;
-    case SHOWN_PERIOD:
-        found = answer_period(view, item, decision);
-        break;
-    case SHOWN_MANDATE:
-    case SHOWN_RULE:
-        found = answer_rule(ledger, item, decision);
-        break;
-    case SHOWN_PAYMENT:
-        assert(false); /* from its record */
-    }
-    if (found) {
-        return STATUS_OK;
-    }
-    return view->error != STATUS_OK ? view->error : STATUS_CORRUPT;
 }
 
 /*
@@ -271,13 +80,13 @@ static enum status fill_rows(struct view *view, const struct decision *decision,
             return view->error != STATUS_OK ? view->error : STATUS_CORRUPT;
         }
         const bool unlimited = account->overdraft_kind == OVERDRAFT_UNLIMITED;
-        outcome->rows[count] =
-            (struct outcome_row){.account = {.data = account->id, .size = account->id_size},
-                                 .posted = account_posted(account),
-                                 .has_rest = true,
-                                 .unlimited = unlimited,
-                                 .held = account_held(account),
-                                 .available = unlimited ? 0 : account_available(account)};
+        outcome->rows[count] = (struct outcome_row){
+            .account = {.data = account->id, .size = account->id_size},
+            .posted = account_posted(account),
+            .has_rest = true,
+            .unlimited = unlimited,
+            .held = account_held(account),
+            .available = unlimited ? 0 : account_available_at(account, decision->time_ns)};
         count++;
     }
     outcome->rows_count = count;
@@ -285,8 +94,8 @@ static enum status fill_rows(struct view *view, const struct decision *decision,
 }
 
 /*
- * A payment that follows another one is short, and its answer may be long: a batch of them could
- * leave no room for the outcomes behind. The rest of such an answer has no balances and legs.
+ * A payment whose legs the leader fills in is short, and its answer may be long: a batch of them
+ * could leave no room for the outcomes behind. The rest of such an answer has no balances and legs.
  */
 static bool is_long(const struct ledger_request *request)
 {
@@ -328,7 +137,17 @@ static enum status special_add(struct ledger *ledger, const struct item *item, u
         return store_referred(status);
     }
     outcome->status = view.outcome.status;
-    if (is_long(item->request) && payment_follows(payment)) {
+    if (view.outcome.main.size > 0) {
+        struct user room;
+        outcome->main = view.outcome.main;
+        outcome->expiring = view.outcome.expiring;
+        sight_veil_balances(sight_viewer_find(ledger->shown, item->user, &room), outcome);
+    }
+    if (is_long(item->request) && payment->use_expiring && !payment_follows(payment)) {
+        outcome->rows_count = 0;
+        payment_as_asked(payment);
+        payment->use_expiring = false; /* so that its one leg is not shown as what was paid */
+    } else if (is_long(item->request) && payment_follows(payment)) {
         outcome->rows_count = 0;
         payment->has_amounts = false;
         payment->has_legs = false;
@@ -462,6 +281,32 @@ static enum status user_stands(struct ledger *ledger, struct outcome *outcome)
     return STATUS_OK;
 }
 
+static enum status rule_stands(struct ledger *ledger, struct outcome *outcome)
+{
+    struct view *view = &ledger->store_view.view;
+    struct rule rule;
+    if (!state_rule_named(view, outcome->subject, &rule)) {
+        return view->error != STATUS_OK ? view->error : STATUS_CORRUPT;
+    }
+    outcome->original.seq = rule_changed_seq(&rule);
+    return STATUS_OK;
+}
+
+/* Marks a refusal whose subject is an expiring account that the sender sees: it lacks `expire`. */
+static void expiring_mark(struct view *view, const struct item *item, struct outcome *outcome)
+{
+    struct user room;
+    struct account account;
+    uint64_t number = 0;
+    if (view->count[TABLE_CREDITS] != 0 && account_id_valid(outcome->subject) &&
+        state_account_number(view, outcome->subject, &number) &&
+        state_account(view, number, &account) && account.main != 0 &&
+        sight_account(sight_viewer_find(view, item->user, &room), outcome->subject)) {
+        outcome->main = outcome->subject;
+        outcome->expiring = u192_of(0);
+    }
+}
+
 /*
  * What a refused change of an account rests on: no command behind the refused one has been executed
  * yet, so that the account is as it was judged.
@@ -512,12 +357,17 @@ enum status answer_looked_up(struct ledger *ledger, const struct item *item)
         state_account(ledger->shown, item->account, &account)) {
         outcome.subject = (struct text){.data = account.id, .size = account.id_size};
     }
+    if (item->code == CODE_NOT_ALLOWED && item->kind == COMMAND_PAYMENT) {
+        expiring_mark(ledger->shown, item, &outcome);
+    }
     if (item->code == CODE_CHANGED_MEANWHILE && item->kind == COMMAND_PERIOD_SET) {
         outcome.original.seq = period_settings(&ledger->store_view.view)->changed_seq;
     } else if (item->code == CODE_CHANGED_MEANWHILE || item->code == CODE_ACCOUNT_NOT_EMPTY) {
-        const enum status status = command_row(item->kind)->shown == SHOWN_USER
-                                       ? user_stands(ledger, &outcome)
-                                       : account_stands(ledger, &account, &outcome);
+        const enum shown shown = command_row(item->kind)->shown;
+        const enum status status = shown == SHOWN_USER ? user_stands(ledger, &outcome)
+                                   : shown == SHOWN_ACCOUNT
+                                       ? account_stands(ledger, &account, &outcome)
+                                       : rule_stands(ledger, &outcome);
         if (status != STATUS_OK) {
             return status;
         }

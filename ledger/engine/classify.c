@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "ledger/rules/approval.h"
 #include "ledger/rules/compare.h"
+#include "ledger/rules/credit/spending.h"
 #include "ledger/rules/original.h"
 #include "ledger/rules/resolve.h"
 #include "ledger/rules/rights.h"
@@ -21,27 +22,33 @@ void item_identify(struct item *item, const struct command *command)
     if (command->kind == COMMAND_PAYMENT) {
         item->id = command->payment.id;
         item->short_form = command->payment.short_form;
-        item->plain = payment_is_plain(&command->payment) && !command->payment.up_to;
+        item->plain = payment_is_plain(&command->payment) && !command->payment.up_to &&
+                      !command->payment.use_expiring;
         return;
     }
     item->subject = command_text(command, (enum field)command_row(command->kind)->fields[0].number);
 }
 
 /* What the log keeps of a command that was not seen before. */
-static void resolve_new(struct view *view, struct command *command)
+static void resolve_new(struct view *view, int64_t time_ns, struct command *command)
 {
     if (command->kind == COMMAND_PAYMENT && payment_follows(&command->payment)) {
         /* Its sender will see its record: that must not have the legs of what he does not see. */
         struct user room;
         const struct user *viewer = sight_viewer_find(view, command->sender.user, &room);
         if (!sight_hides(view, viewer, &command->payment.original)) {
-            original_resolve(view, &command->payment);
+            original_resolve(view, &command->payment, time_ns);
+        }
+        if (command->payment.use_expiring) {
+            spending_cost_note(view, &command->payment, time_ns);
         }
         return;
     }
     resolve_drop_own_currencies(view, command);
     if (command->kind == COMMAND_PAYMENT && command->payment.up_to) {
         sweep_resolve(view, &command->payment);
+    } else if (command->kind == COMMAND_PAYMENT && command->payment.use_expiring) {
+        spending_resolve(view, &command->payment, time_ns);
     }
 }
 
@@ -55,7 +62,7 @@ static bool ignores_metadata(const struct item *item, const struct command *seen
             command_row(seen->kind)->does != DOES_CHANGE && !MUTANT("retry-compares-erased"));
 }
 
-void classify(struct view *view, struct command *command, struct item *item)
+void classify(struct view *view, int64_t time_ns, struct command *command, struct item *item)
 {
     const struct command_row *row = command_row(command->kind);
     struct seen seen;
@@ -65,10 +72,13 @@ void classify(struct view *view, struct command *command, struct item *item)
     if (command->kind == COMMAND_PAYMENT && command->payment.step != STEP_NONE) {
         item->replay = approval_resolve(view, &command->payment);
         item->short_form = command->payment.legs_count == 0 || command->payment.short_form;
+        if (command->payment.use_expiring) {
+            spending_cost_note(view, &command->payment, time_ns);
+        }
         return;
     }
     if (!row->seen(view, command, &seen)) {
-        resolve_new(view, command);
+        resolve_new(view, time_ns, command);
         return;
     }
     seen.command.kind = command->kind;
@@ -123,9 +133,12 @@ void item_refuse(struct item *item, const struct command *command, enum code cod
     const bool of_original = code == CODE_NOT_ALLOWED && item->field != field &&
                              command->payment.has_legs &&
                              (field == FIELD_DEBIT || field == FIELD_CREDIT);
-    item->account = of_original
-                        ? payment_side(&command->payment, 2 * leg + (field == FIELD_CREDIT))->number
-                        : 0;
+    item->account =
+        of_original
+            ? payment_side(&command->payment,
+                           2 * payment_party_leg(&command->payment, leg) + (field == FIELD_CREDIT))
+                  ->number
+            : 0;
     item->leg = item->field == field || of_original ? leg : 0;
     /* A field that is no name is about the object that the item names. */
     item->subject = subject.size > 0 ? subject : item->subject;
@@ -141,13 +154,14 @@ static void classify_simulated(struct view *view, int64_t time_ns, const struct 
     const struct payment *payment = &command->payment;
     const struct user *payer = NULL;
     if (rights_judge(view, command, time_ns, &view->sender, &payer) != CODE_OK ||
-        payment_releases(payment) || (payment_follows(payment) && !payment->has_legs)) {
+        payment_only_frees(payment) || (payment_follows(payment) && !payment->has_legs)) {
         return; /* it lowers nothing */
     }
     for (uint32_t side = 0; side < 2 * payment->legs_count; side++) {
         const struct leg *leg = &payment->legs[side / 2];
         const bool is_credit = side % 2 == 1;
-        const struct ref *ref = is_credit ? &leg->credit : &leg->debit;
+        const struct ref *ref =
+            payment_side(payment, 2 * payment_party_leg(payment, side / 2) + side % 2);
         struct account account;
         const bool exists = state_account(view, ref->number, &account);
         const bool lowers = is_credit == (exists && account.debit_normal) &&
@@ -155,7 +169,7 @@ static void classify_simulated(struct view *view, int64_t time_ns, const struct 
         if (lowers &&
             !sight_account(sight_viewer(payer), exists ? text_of(account.id) : ref->text)) {
             item_refuse(item, command, CODE_NOT_ALLOWED, is_credit ? FIELD_CREDIT : FIELD_DEBIT,
-                        side / 2);
+                        payment->use_expiring && payment->divided ? 0 : side / 2);
             return;
         }
     }

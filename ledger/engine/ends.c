@@ -1,7 +1,7 @@
 /*
  * The leader ends holds, and waits for approval, that ran out: each end is a command of the log
  * like any other, so that all nodes have it at the same seq. They stand before the commands of
- * clients, in the order of their ends.
+ * clients, in the order of their ends. Expiries of accounts take the room that they leave.
  *
  * Many may end at once. Those that one entry takes are bounded, and where a request found no room
  * beside them, the next entry takes none: else an atomic batch of full size would wait for ever.
@@ -11,6 +11,8 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "ledger/rules/approval.h"
+#include "ledger/rules/credit/expiry.h"
+#include "ledger/rules/credit/spending.h"
 #include "ledger/rules/original.h"
 
 /* For EXPIRIES_YIELD_MS after a request, a backlog ends in slices, with a rest after each. */
@@ -18,8 +20,8 @@ enum { EXPIRIES_YIELD_MS = 200, EXPIRIES_SLICE = 128, EXPIRIES_REST_MS = 10, NS_
 
 void ends_begin(struct ledger *ledger)
 {
-    ledger->end_last = (struct row_key){0};
-    ledger->end_next_ns = 0;
+    ledger->end_last = ledger->expiry_last = (struct row_key){0};
+    ledger->end_next_ns = ledger->expiry_next_ns = 0;
     ledger->ends_yield_ns = ledger->ends_rest_ns = 0;
     ledger->ends_in_entry = false;
     ledger->ends_behind = false;
@@ -47,40 +49,86 @@ static uint64_t ends_allowed(const struct ledger *ledger, int64_t now_ns)
                : EXPIRIES_PER_ENTRY_MAX;
 }
 
+/* Makes the next command that is due, and moves *key to it. False: none is. */
+typedef bool due_make(struct ledger *ledger, const struct pending *pending, int64_t time_ns,
+                      struct row_key *key, struct command *command);
+
+static bool end_make(struct ledger *ledger, const struct pending *pending, int64_t time_ns,
+                     struct row_key *key, struct command *end)
+{
+    (void)pending;
+    struct view *view = &ledger->overlay.view;
+    int64_t ends_ns = 0;
+    uint64_t seq = 0;
+    if (time_ns < ledger->end_next_ns || !state_due_next(view, key, &ends_ns, &seq) ||
+        ends_ns > time_ns) {
+        return false;
+    }
+    if (!approval_end(view, seq, end)) {
+        original_end(view, seq, end);
+    }
+    return true;
+}
+
+static bool account_expiry_make(struct ledger *ledger, const struct pending *pending,
+                                int64_t time_ns, struct row_key *key, struct command *expiry)
+{
+    struct view *view = &ledger->overlay.view;
+    int64_t due_ns = 0;
+    uint64_t number = 0;
+    if (!expiry_next(view, key, &due_ns, &number) || due_ns > time_ns) {
+        return false;
+    }
+    expiry_make(view, number, &pending->entry.id, ledger->next_seq, expiry);
+    return true;
+}
+
+/* Places commands of one kind up to the allowed cost. *last is the key of the last one taken. */
+static enum place dues_place(struct ledger *ledger, struct pending *pending,
+                             const struct execution *execution, uint64_t allowed, due_make *make,
+                             struct row_key *last)
+{
+    struct view *view = &ledger->overlay.view;
+    struct row_key key = *last;
+    struct command command;
+    while (pending->cost < allowed && make(ledger, pending, execution->time_ns, &key, &command)) {
+        if (view->error == STATUS_OK && command.payment.use_expiring) {
+            spending_cost_note(view, &command.payment, execution->time_ns);
+        }
+        const enum place place = view->error == STATUS_OK
+                                     ? place_own(ledger, pending, execution, &command)
+                                     : PLACE_FAILED;
+        if (place != PLACE_DONE) {
+            return place;
+        }
+        pending->ends_cost = pending->cost;
+        *last = key;
+        ledger->ends_in_entry = true;
+    }
+    return PLACE_DONE;
+}
+
 bool ends_place(struct ledger *ledger, struct pending *pending, const struct execution *execution)
 {
     struct view *view = &ledger->overlay.view;
-    struct row_key key = ledger->end_last;
-    int64_t ends_ns = 0;
-    uint64_t seq = 0;
     ledger->ends_in_entry = false;
-    ledger->ends_behind = ledger->ends_behind && execution->time_ns >= ledger->end_next_ns;
+    ledger->ends_behind = ledger->ends_behind && execution->time_ns >= ends_next_ns(ledger);
     if (!list_empty(&ledger->waiting)) {
         ledger->ends_yield_ns = execution->time_ns + EXPIRIES_YIELD_MS * (int64_t)NS_PER_MS;
     }
-    if (execution->time_ns < ledger->end_next_ns || ends_fill_pipeline(ledger) ||
+    if (execution->time_ns < ends_next_ns(ledger) || ends_fill_pipeline(ledger) ||
         (ledger->ends_wait && !MUTANT("ends-before-who-waits"))) {
         ledger->ends_wait = false;
         return true;
     }
     const uint64_t allowed = ends_allowed(ledger, execution->time_ns);
-    while (pending->cost < allowed && state_due_next(view, &key, &ends_ns, &seq) &&
-           ends_ns <= execution->time_ns) {
-        struct command end;
-        if (!approval_end(view, seq, &end)) {
-            original_end(view, seq, &end);
-        }
-        const enum place place =
-            view->error == STATUS_OK ? place_own(ledger, pending, execution, &end) : PLACE_FAILED;
-        if (place == PLACE_FULL) {
-            break;
-        }
-        if (place != PLACE_DONE) {
-            return false;
-        }
-        pending->ends_cost = pending->cost;
-        ledger->end_last = key;
-        ledger->ends_in_entry = true;
+    enum place place = dues_place(ledger, pending, execution, allowed, end_make, &ledger->end_last);
+    if (place == PLACE_DONE) {
+        place = dues_place(ledger, pending, execution, allowed, account_expiry_make,
+                           &ledger->expiry_last);
+    }
+    if (place != PLACE_DONE && place != PLACE_FULL) {
+        return false;
     }
     ledger->ends_behind = pending->cost >= allowed;
     if (ledger->ends_behind && pending->cost >= EXPIRIES_SLICE &&
@@ -93,11 +141,17 @@ bool ends_place(struct ledger *ledger, struct pending *pending, const struct exe
 void ends_look(struct ledger *ledger, bool full)
 {
     ledger->ends_wait = full && ledger->ends_in_entry;
+    struct row_key key;
+    uint64_t seq = 0;
+    ledger->expiry_next_ns = INT64_MAX;
+    if (ledger->overlay.view.count[TABLE_EXPIRIES] != 0) {
+        key = ledger->expiry_last;
+        (void)expiry_next(&ledger->overlay.view, &key, &ledger->expiry_next_ns, &seq);
+    }
     if (ledger->end_next_ns != 0) {
         return; /* no hold came or went */
     }
-    struct row_key key = ledger->end_last;
-    uint64_t seq = 0;
+    key = ledger->end_last;
     if (!state_due_next(&ledger->overlay.view, &key, &ledger->end_next_ns, &seq)) {
         ledger->end_next_ns = INT64_MAX;
     }
@@ -115,9 +169,12 @@ enum status ledger_is_current(struct ledger *ledger, int64_t now_ns)
     struct row_key key = {0};
     int64_t ends_ns = 0;
     uint64_t seq = 0;
-    const bool is_due = state_due_next(view, &key, &ends_ns, &seq) &&
-                        (ends_ns <= now_ns || ends_ns <= ledger->last_time_ns) &&
-                        !MUTANT("read-ignores-expiry");
+    const int64_t time_ns = now_ns > ledger->last_time_ns ? now_ns : ledger->last_time_ns;
+    bool is_due = state_due_next(view, &key, &ends_ns, &seq) && ends_ns <= time_ns &&
+                  !MUTANT("read-ignores-expiry");
+    key.size = 0;
+    is_due = is_due || (expiry_next(view, &key, &ends_ns, &seq) && ends_ns <= time_ns &&
+                        !MUTANT("read-ignores-credit-expiry"));
     if (view->error != STATUS_OK) {
         return view->error;
     }

@@ -93,12 +93,14 @@ struct ledger {
     uint64_t tag;         /* of the newest entry; never used twice */
     struct overlay overlay;
     struct overlay trial;
-    /* Holds that end by themselves (ends.c). */
-    struct row_key end_last; /* the last that was taken in this epoch */
-    int64_t end_next_ns;     /* when the next one ends; 0: not known */
-    bool ends_in_entry;      /* the newest entry has some */
-    bool ends_wait;          /* the next one takes none: a request had no room beside them */
-    bool ends_behind;        /* more were due than the last entry took */
+    /* Holds that end by themselves, and accounts that expire (ends.c). */
+    struct row_key end_last;    /* the last that was taken in this epoch */
+    int64_t end_next_ns;        /* when the next one ends; 0: not known */
+    struct row_key expiry_last; /* the same two for expiring accounts, whose time is always known */
+    int64_t expiry_next_ns;
+    bool ends_in_entry; /* the newest entry has some */
+    bool ends_wait;     /* the next one takes none: a request had no room beside them */
+    bool ends_behind;   /* more were due than the last entry took */
     int64_t ends_yield_ns, ends_rest_ns; /* until then, ends give way to requests (ends.c) */
     struct list waiting;                 /* requests */
     uint64_t waiting_commands;           /* in them */
@@ -221,8 +223,14 @@ bool wide_take(struct ledger *ledger, uint32_t legs);
 
 /* Forgets what it knows of the holds that end next, with the epoch. */
 void ends_begin(struct ledger *ledger);
-/* Puts the ends of holds that are due into the entry, before anything else. False: the view's
- * error, or no memory. */
+/* When the next hold, wait or account is due; 0: not known. */
+static inline int64_t ends_next_ns(const struct ledger *ledger)
+{
+    return ledger->end_next_ns < ledger->expiry_next_ns ? ledger->end_next_ns
+                                                        : ledger->expiry_next_ns;
+}
+/* Puts the ends of holds and the expiries that are due into the entry, before anything else. False:
+ * the view's error, or no memory. */
 bool ends_place(struct ledger *ledger, struct pending *pending, const struct execution *execution);
 /* After the entry was filled. full: a request found no room. */
 void ends_look(struct ledger *ledger, bool full);
@@ -243,7 +251,7 @@ void item_identify(struct item *item, const struct command *command);
  * Resolves a command on the view and says how it is answered. ITEM_IN_ENTRY: the command is then as
  * the log is to keep it. ITEM_REPLAY: item->code is what became of it then.
  */
-void classify(struct view *view, struct command *command, struct item *item);
+void classify(struct view *view, int64_t time_ns, struct command *command, struct item *item);
 
 /* Who may not ask is not told either what became of a command before. New ones are judged when they
  * are executed. */
@@ -258,7 +266,14 @@ void item_refuse(struct item *item, const struct command *command, enum code cod
 /* Before an entry is executed: adopts the level at which the leader built it. */
 void level_follow(struct ledger *ledger, const struct entry_header *header, struct reader items);
 
-/* ---- answer.c ------------------------------------------------------------------------------ */
+/* ---- answer.c, answer_object.c ------------------------------------------------------------- */
+
+/* Everything but the rows, which count nothing until they are filled in. */
+void outcome_begin(struct outcome *outcome, const struct item *item);
+void outcome_add(struct ledger_request *request, const struct outcome *outcome);
+/* Shows what a command other than a payment made or changed. decision NULL: it is a replay. */
+enum status MUST_CHECK answer_object(struct ledger *ledger, const struct item *item,
+                                     const struct decision *decision);
 
 /* Answers an IN_ENTRY item: the command was just executed on the store's view. */
 enum status MUST_CHECK answer_executed(struct ledger *ledger, const struct item *item,

@@ -45,8 +45,9 @@ static enum place append(struct ledger *ledger, struct pending *pending,
                               .size = ledger->scratch.size - head_bytes};
     struct decision decision;
     ledger_execute(&ledger->overlay.view, execution, ledger->next_seq, command, form, &decision);
-    if (item->request == NULL && !decision_has_effect(&decision)) {
-        view_fail(&ledger->overlay.view, STATUS_CORRUPT); /* table `due` has an outdated row */
+    if (item->request == NULL && !decision_has_effect(&decision) &&
+        !(command_is_expiry(command) && code_stored(decision.code))) {
+        view_fail(&ledger->overlay.view, STATUS_CORRUPT); /* its table has an outdated row */
         return PLACE_FAILED;
     }
     if (!code_stored(decision.code)) {
@@ -80,7 +81,7 @@ static enum place place_command(struct ledger *ledger, struct pending *pending,
     struct text asked;
     const enum status status = command_read(&rest, &command, &asked);
     assert(status == STATUS_OK); /* ledger_submit has read it before */
-    classify(&ledger->overlay.view, &command, item);
+    classify(&ledger->overlay.view, execution->time_ns, &command, item);
     classify_sender(&ledger->overlay.view, execution->time_ns, &command, item);
     if (ledger->overlay.view.error != STATUS_OK) {
         return PLACE_FAILED;

@@ -16,7 +16,8 @@ struct survey {
     uint32_t count; /* payments that go into the entry */
     uint32_t sides; /* of their legs */
     uint32_t wide_legs;
-    uint32_t hold_ends; /* payments that end a hold */
+    uint32_t examined;  /* expiring accounts, which the request's cost does not have */
+    uint32_t hold_ends; /* payments that may change the mandates of a hold */
     bool hopeless;      /* a mismatch, or a replay of a payment that is refused or waits */
     bool too_large;
     /* An up_to amount depends on the effects of the items before it. A survey that meets a payment
@@ -66,7 +67,11 @@ static bool survey_new(struct ledger *ledger, const struct execution *execution,
     const struct text form = {.data = (const char *)scratch->data + form_at,
                               .size = scratch->size - form_at};
     const uint32_t legs = survey->sides / 2 + command->payment.legs_count;
-    survey->hold_ends += payment_ends_hold(&command->payment) ? 1 : 0;
+    survey->hold_ends += payment_ends_hold(&command->payment) ||
+                                 command->payment.kind == KIND_LOWER ||
+                                 payment_is_forced_capture(&command->payment)
+                             ? 1
+                             : 0;
     if (survey->executes &&
         limits_counters_max(&ledger->trial.view, legs, survey->hold_ends) > OVERLAY_KEYS_MAX) {
         survey->too_large = true;
@@ -75,6 +80,7 @@ static bool survey_new(struct ledger *ledger, const struct execution *execution,
     trial_add(ledger, execution, command, form, survey);
     ledger->end_next_ns = payment_holds(&command->payment) ? 0 : ledger->end_next_ns;
     survey->count++;
+    survey->examined += command->payment.use_expiring ? command->payment.examined : 0;
     survey->sides += 2 * command->payment.legs_count;
     survey->wide_legs += wide_legs(command);
     survey->too_large = scratch->size > ENTRY_BYTES_MAX || survey->wide_legs > WIDE_LEGS_BURST;
@@ -96,11 +102,13 @@ static bool survey_batch(struct ledger *ledger, struct pending *pending,
         struct command command;
         const enum status status = command_read(&rest, &command, NULL);
         assert(status == STATUS_OK && command.kind == COMMAND_PAYMENT); /* see ledger_submit */
-        if (!survey->executes && payment_has_extras(&command.payment)) {
+        if (!survey->executes &&
+            (payment_has_extras(&command.payment) || command.payment.kind == KIND_LOWER ||
+             payment_is_forced_capture(&command.payment))) {
             survey->wants_effects = true;
             return true;
         }
-        classify(view, &command, item);
+        classify(view, execution->time_ns, &command, item);
         classify_sender(view, execution->time_ns, &command, item);
         if (view->error != STATUS_OK) {
             return false;
@@ -208,8 +216,8 @@ static void give_up(const struct ledger *ledger, struct item *items, uint32_t co
 }
 
 /* Tells the sender which payment of the batch he may not pay, by its number among the new ones. */
-static void bar_show(struct view *view, struct ledger_request *request, struct item *items,
-                     const struct group_bar *bar)
+static void bar_show(struct view *view, int64_t time_ns, struct ledger_request *request,
+                     struct item *items, const struct group_bar *bar)
 {
     struct reader rest = request->rest;
     uint32_t number = 0;
@@ -218,7 +226,7 @@ static void bar_show(struct view *view, struct ledger_request *request, struct i
         const enum status status = command_read(&rest, &command, NULL);
         assert(status == STATUS_OK);
         if (items[i].disposition == ITEM_IN_ENTRY && number++ == bar->number) {
-            classify(view, &command, &(struct item){0}); /* for the legs of its original */
+            classify(view, time_ns, &command, &(struct item){0}); /* for the legs of its original */
             item_refuse(&items[i], &command, bar->code, bar->field, bar->leg);
             return;
         }
@@ -263,13 +271,14 @@ static enum place place_batch(struct ledger *ledger, struct pending *pending,
         request->code = CODE_OVERLOADED;
         return PLACE_REFUSED;
     }
-    pending->cost += request->cost;
+    pending->cost += request->cost + survey.examined;
     request->next = request->count;
     struct group_bar bar = {.code = CODE_OK};
     const enum place place =
         survey.count == 0 ? PLACE_DONE : append_group(ledger, pending, execution, &survey, &bar);
     if (bar.code != CODE_OK) {
-        bar_show(&ledger->overlay.view, request, &pending->items[items_before], &bar);
+        bar_show(&ledger->overlay.view, execution->time_ns, request, &pending->items[items_before],
+                 &bar);
         give_up(ledger, &pending->items[items_before], request->count);
     }
     return place;

@@ -187,7 +187,7 @@ void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct
 bool ledger_waiting(const struct ledger *ledger, int64_t now_ns)
 {
     const bool wanted = !list_empty(&ledger->waiting) ||
-                        (now_ns > ledger->end_next_ns && now_ns >= ledger->ends_rest_ns);
+                        (now_ns > ends_next_ns(ledger) && now_ns >= ledger->ends_rest_ns);
     /* A successor's entries can be applied before the epoch ends. They make `next_seq` stale. */
     return ledger->in_epoch && !ledger->is_deposed && wanted && !ledger->overlay_full &&
            ledger->in_flight_count < ENTRIES_IN_FLIGHT_MAX;
@@ -297,6 +297,7 @@ enum status ledger_verify(struct ledger *ledger, int64_t now_ns, struct ledger_e
                                   .id = entry_id_make(ledger),
                                   .digest_seq = ledger->position.seq,
                                   .digest = ledger->position.digest};
+    pending->entry.id = header.id;
     entry_begin(&pending->entry.bytes);
     const enum status status = fill(ledger, pending, &execution, answered);
     if (status != STATUS_OK || pending->items_count == 0) {
@@ -312,7 +313,6 @@ enum status ledger_verify(struct ledger *ledger, int64_t now_ns, struct ledger_e
     }
     assert(ledger->next_seq == header.first_seq + header.count);
     ledger->last_time_ns = execution.time_ns;
-    pending->entry.id = header.id;
     pending->entry.epoch = ledger->epoch;
     list_push(&ledger->in_flight, &pending->node);
     ledger->in_flight_count++;

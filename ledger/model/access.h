@@ -53,7 +53,9 @@ enum may {
     MAY_UNFREEZE = 4,
     MAY_FORCE = 8,
     MAY_TIER = 16,
-    MAY_PERIOD = 32
+    MAY_PERIOD = 32,
+    MAY_FORCE_PAY = 64,
+    MAY_EXPIRE = 128
 };
 extern const char *const may_names[]; /* in the order of the bits, ending with NULL */
 

@@ -30,17 +30,17 @@ enum {
     HAS_EXTRAS = 128 /* ledger/model/extras.h */
 };
 
-/* The second byte, which a plain payment has not. */
+/* The second byte. */
 enum {
     HAS_HOLD = 1,
     HAS_CAPTURE = 2,
     HAS_RELEASE = 4,
     HAS_REFUND = 8,
-    KINDS_ALL = 15,   /* exactly one of them; a raise has HAS_HOLD and HAS_CAPTURE */
+    KINDS_ALL = 15,   /* see payment_kinds */
     HAS_AMOUNTS = 16, /* the client gave them */
     HAS_LEGS = 32,    /* legs are whole, else amounts alone */
-    IS_END = 64,      /* a release that the leader made */
-    HAS_FORCE = 128   /* a refund whose payer is not asked */
+    IS_END = 64,      /* the leader made it: a release, or an expiry */
+    HAS_FORCE = 128   /* a plain payment has this byte only with this flag */
 };
 
 const struct payment_kind_row payment_kinds[KIND_COUNT] = {
@@ -51,6 +51,8 @@ const struct payment_kind_row payment_kinds[KIND_COUNT] = {
     [KIND_END] = {"release", FIELD_RELEASE, PAYMENT_EXPIRED, HAS_RELEASE | IS_END},
     [KIND_REFUND] = {"refund", FIELD_REFUND, PAYMENT_POSTED, HAS_REFUND},
     [KIND_RAISE] = {"raise", FIELD_RAISE, PAYMENT_RAISED, HAS_HOLD | HAS_CAPTURE},
+    [KIND_LOWER] = {"lower", FIELD_LOWER, PAYMENT_LOWERED, HAS_HOLD | HAS_RELEASE},
+    [KIND_EXPIRY] = {"expiry", FIELD_NONE, PAYMENT_POSTED, IS_END},
 };
 
 /* Of terms: an account's side and its overdraft. */
@@ -176,10 +178,20 @@ static void follower_write(struct buffer *out, const struct payment *payment)
     }
 }
 
+/* The second byte of a payment that follows no other, and the seconds of a hold. */
+static void special_write(struct buffer *out, const struct payment *payment)
+{
+    write_u8(out, payment_is_plain(payment) ? HAS_FORCE : payment_kinds[payment->kind].flags);
+    if (payment->kind == KIND_HOLD) {
+        assert(payment->hold_seconds >= 1 && payment->hold_seconds <= HOLD_SECONDS_MAX);
+        write_varint(out, payment->hold_seconds);
+    }
+}
+
 static void payment_base_write(struct buffer *out, const struct payment *payment)
 {
-    const bool follows = payment_follows(payment);
-    assert((payment->legs_count >= 1 || follows || payment->step != STEP_NONE) &&
+    const bool special = !payment_is_plain(payment) || payment->force;
+    assert((payment->legs_count >= 1 || payment_follows(payment) || payment->step != STEP_NONE) &&
            payment->legs_count <= LEGS_MAX);
     assert(IMPLIES(payment->short_form, payment->legs_count == 1 || payment->divided));
     write_uuid(out, &payment->id);
@@ -190,7 +202,7 @@ static void payment_base_write(struct buffer *out, const struct payment *payment
                             (payment->short_form ? SHORT_FORM : 0) |
                             (payment->step != STEP_NONE ? HAS_STEP : 0) |
                             (payment_has_extras(payment) ? HAS_EXTRAS : 0) |
-                            (payment_is_plain(payment) ? 0 : IS_SPECIAL)));
+                            (special ? IS_SPECIAL : 0)));
     write_u8(out, (uint8_t)payment->legs_count);
     if (payment->step != STEP_NONE) {
         write_u8(out, payment->step);
@@ -210,18 +222,16 @@ static void payment_base_write(struct buffer *out, const struct payment *payment
         assert(payment->metadata.size <= METADATA_BYTES_MAX);
         write_text(out, payment->metadata);
     }
-    if (follows) {
+    if (special && payment_follows(payment)) {
         follower_write(out, payment);
         return;
     }
-    if (payment->kind == KIND_HOLD) {
-        assert(payment->hold_seconds >= 1 && payment->hold_seconds <= HOLD_SECONDS_MAX);
-        write_u8(out, HAS_HOLD);
-        write_varint(out, payment->hold_seconds);
+    if (special) {
+        special_write(out, payment);
     }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const u128 amount = payment_ceiling(payment, i);
-        assert(amount > 0 && amount < STORED_AMOUNT_LIMIT);
+        assert((amount > 0 || payment->use_expiring) && amount < STORED_AMOUNT_LIMIT);
         leg_write(out, &payment->legs[i], amount);
     }
 }
@@ -291,7 +301,7 @@ static bool leg_read(struct reader *reader, struct leg *leg)
 static enum status special_read(struct reader *reader, struct payment *payment, uint8_t *flags)
 {
     *flags = read_u8(reader);
-    for (uint32_t kind = KIND_HOLD; kind < KIND_COUNT; kind++) {
+    for (uint32_t kind = KIND_PLAIN; kind < KIND_COUNT; kind++) {
         if (payment_kinds[kind].flags == (*flags & (KINDS_ALL | IS_END))) {
             payment->kind = (uint8_t)kind;
             return STATUS_OK;
@@ -300,11 +310,15 @@ static enum status special_read(struct reader *reader, struct payment *payment, 
     return STATUS_INVALID;
 }
 
-static enum status hold_read(struct reader *reader, struct payment *payment, uint8_t flags)
+/* A forced payment, a hold or an expiry. */
+static enum status unlinked_read(struct reader *reader, struct payment *payment, uint8_t flags)
 {
-    return flags == HAS_HOLD && payment->legs_count > 0 &&
-                   read_number(reader, HOLD_SECONDS_MAX, &payment->hold_seconds) &&
-                   payment->hold_seconds > 0
+    payment->force = payment_is_plain(payment);
+    return flags == (payment->force ? HAS_FORCE : payment_kinds[payment->kind].flags) &&
+                   payment->legs_count > 0 &&
+                   (payment->kind != KIND_HOLD ||
+                    (read_number(reader, HOLD_SECONDS_MAX, &payment->hold_seconds) &&
+                     payment->hold_seconds > 0))
                ? STATUS_OK
                : STATUS_INVALID;
 }
@@ -312,7 +326,9 @@ static enum status hold_read(struct reader *reader, struct payment *payment, uin
 /* A release is whole; nobody but the leader makes an end, and it knows the legs. */
 static bool follower_flags_fit(const struct payment *payment)
 {
-    return IMPLIES(payment->force, payment->kind == KIND_REFUND) &&
+    const bool needs_amounts = payment->kind == KIND_LOWER || payment_is_forced_capture(payment);
+    return IMPLIES(payment->force, payment->kind == KIND_REFUND || payment->kind == KIND_CAPTURE) &&
+           IMPLIES(needs_amounts, payment->has_amounts || !payment->has_legs) &&
            IMPLIES(payment_releases(payment), !payment->has_amounts) &&
            IMPLIES(payment->kind == KIND_END, payment->has_legs);
 }
@@ -350,17 +366,18 @@ static enum status payment_base_read(struct reader *reader, struct payment *paym
     if ((*options & IS_SPECIAL) != 0 && status == STATUS_OK) {
         uint8_t flags = 0;
         status = special_read(reader, payment, &flags);
-        if (status == STATUS_OK && payment->kind != KIND_HOLD) {
+        if (status == STATUS_OK && payment_follows(payment)) {
             return follower_read(reader, payment, flags);
         }
-        status = status == STATUS_OK ? hold_read(reader, payment, flags) : status;
+        status = status == STATUS_OK ? unlinked_read(reader, payment, flags) : status;
     }
     if (status != STATUS_OK) {
         return status;
     }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         struct leg *leg = &payment->legs[i];
-        if (!leg_read(reader, leg) || !read_amount(reader, &leg->amount)) {
+        if (!leg_read(reader, leg) || !read_limit(reader, &leg->amount) ||
+            (leg->amount == 0 && (*options & HAS_EXTRAS) == 0)) { /* else extras_read decides */
             return STATUS_INVALID;
         }
     }
@@ -377,7 +394,7 @@ __attribute__((flatten)) enum status payment_read(struct reader *reader, struct 
     if ((options & HAS_EXTRAS) != 0) {
         return extras_read(reader, payment);
     }
-    return payment->kind == KIND_RAISE ? STATUS_INVALID : STATUS_OK;
+    return payment->kind == KIND_RAISE || payment->kind == KIND_EXPIRY ? STATUS_INVALID : STATUS_OK;
 }
 
 __attribute__((flatten)) const uint8_t *payment_accounts_peek(struct reader *reader,
@@ -504,19 +521,27 @@ bool command_has_odd_reference(const struct command *command)
            !reference_is_plain(command->payment.reference);
 }
 
+static uint32_t may_level(uint8_t may)
+{
+    return (may & (MAY_FORCE_PAY | MAY_EXPIRE)) != 0 ? LEVEL_CARDS
+           : (may & MAY_PERIOD) != 0                 ? LEVEL_BOOKS
+                                                     : LEVEL_WALLET;
+}
+
 uint32_t command_level(const struct command *command)
 {
     const struct command_row *row = command_row(command->kind);
+    if (command->kind == COMMAND_PAYMENT && payment_forces_debit(&command->payment)) {
+        return LEVEL_CARDS;
+    }
     uint32_t level = command_has_odd_reference(command) ? LEVEL_REFERENCE_FORMS : row->level;
     for (uint32_t i = 0; i < row->fields_count; i++) {
         const struct field_spec *field = &row->fields[i];
-        level =
-            field->level > level && field_given(field, &command->payment) ? field->level : level;
-        if (field->number == FIELD_MAY && level < LEVEL_BOOKS &&
-            field_given(field, &command->payment)) {
-            const uint8_t *may = field_value(field, &command->payment);
-            level = (*may & MAY_PERIOD) != 0 ? LEVEL_BOOKS : level;
-        }
+        const uint32_t needed =
+            field->number == FIELD_MAY && field_given(field, &command->payment)
+                ? may_level(*(const uint8_t *)field_value(field, &command->payment))
+                : field->level;
+        level = needed > level && field_given(field, &command->payment) ? needed : level;
     }
     return level;
 }

@@ -42,6 +42,7 @@ struct plan {
     bool replicated; /* as in struct execution */
     bool posted;     /* they are, and the decision's sides are made */
     uint8_t states;  /* of all accounts, or-ed; 0: all are open */
+    uint64_t mains;  /* their `main`, or-ed; 0: none of them expires */
     uint32_t accounts_count;
     uint32_t currencies_count;
     uint8_t side_account[2 * LEGS_MAX]; /* index into accounts */
@@ -61,6 +62,7 @@ static inline void plan_empty(struct plan *plan)
 {
     plan->posted = false;
     plan->states = 0;
+    plan->mains = 0;
     plan->accounts_count = 0;
     plan->currencies_count = 0;
 }
@@ -220,6 +222,12 @@ enum code rule_create_decide(struct view *view, const struct command *command,
 void rule_create_effect(struct view *view, const struct command *command, struct decision *decision,
                         struct plan *plan);
 enum status rule_create_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq);
+bool rule_update_seen(struct view *view, const struct command *command, struct seen *seen);
+enum code rule_update_decide(struct view *view, const struct command *command,
+                             struct decision *decision, struct plan *plan);
+void rule_update_effect(struct view *view, const struct command *command, struct decision *decision,
+                        struct plan *plan);
+enum status rule_update_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq);
 bool rule_end_seen(struct view *view, const struct command *command, struct seen *seen);
 enum code rule_end_decide(struct view *view, const struct command *command,
                           struct decision *decision, struct plan *plan);

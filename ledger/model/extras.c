@@ -14,7 +14,8 @@ enum {
     EXTRA_EXTENDS = 64,
     EXTRA_END = 128,
     EXTRA_ALL_CAPTURES = 256,
-    EXTRAS_ALL = 511
+    EXTRA_USE_EXPIRING = 512,
+    EXTRAS_ALL = 1023
 };
 
 enum { TEST_MIN = 1, TEST_MAX = 2, TEST_ENTRIES = 4, TESTS_ALL = 7 };
@@ -103,7 +104,8 @@ void extras_write(struct buffer *out, const struct payment *payment)
                  (payment->has_conditions ? EXTRA_CONDITIONS : 0U) |
                  (payment->keep ? EXTRA_KEEP : 0U) | (payment->extends ? EXTRA_EXTENDS : 0U) |
                  (payment->has_end ? EXTRA_END : 0U) |
-                 (payment->all_captures ? EXTRA_ALL_CAPTURES : 0U));
+                 (payment->all_captures ? EXTRA_ALL_CAPTURES : 0U) |
+                 (payment->use_expiring ? EXTRA_USE_EXPIRING : 0U));
     if (payment->up_to) {
         up_to_write(out, payment);
     }
@@ -124,16 +126,33 @@ void extras_write(struct buffer *out, const struct payment *payment)
 /* Each flag belongs to certain kinds of payment. */
 static bool flags_fit(const struct payment *payment)
 {
-    const bool divisible = payment->kind == KIND_CAPTURE || payment->kind == KIND_REFUND;
+    const bool follows = payment_follows(payment);
+    const bool divisible = payment->use_expiring || (follows && payment->kind != KIND_RAISE);
     return payment_has_extras(payment) &&
-           IMPLIES(payment->up_to || payment->has_conditions, !payment_follows(payment)) &&
+           IMPLIES(payment->up_to || payment->has_conditions, !follows) &&
+           IMPLIES(payment->up_to, !payment->force && !payment->use_expiring) &&
+           IMPLIES(payment->use_expiring && !follows,
+                   payment->short_form != (payment->kind == KIND_EXPIRY)) &&
+           IMPLIES(payment->kind == KIND_EXPIRY,
+                   payment->use_expiring && payment->legs_count == 2) &&
            IMPLIES(payment->decided || payment->has_total, payment->up_to) &&
            payment->divided == (payment->short_form && payment->legs_count > 1) &&
-           IMPLIES(payment->divided, divisible && payment->has_legs) &&
+           IMPLIES(payment->divided, divisible && (!follows || payment->has_legs)) &&
            IMPLIES(payment->keep, payment->kind == KIND_CAPTURE) &&
            IMPLIES(payment->all_captures, payment->kind == KIND_REFUND) &&
            IMPLIES(payment->extends, payment->kind == KIND_RAISE) &&
            IMPLIES(payment->has_end, payment_reserves(payment));
+}
+
+/* Of the legs that a client names, only those that the leader has divided may be 0. */
+static bool amounts_fit(const struct payment *payment)
+{
+    uint32_t zeros = 0;
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        zeros += payment->legs[i].amount == 0 ? 1 : 0;
+    }
+    return payment_follows(payment) || zeros == 0 ||
+           (payment->use_expiring && zeros < payment->legs_count);
 }
 
 enum status extras_read(struct reader *reader, struct payment *payment)
@@ -151,7 +170,10 @@ enum status extras_read(struct reader *reader, struct payment *payment)
     payment->extends = (flags & EXTRA_EXTENDS) != 0;
     payment->has_end = (flags & EXTRA_END) != 0;
     payment->all_captures = (flags & EXTRA_ALL_CAPTURES) != 0;
-    if (!flags_fit(payment) || (payment->up_to && !up_to_read(reader, payment)) ||
+    payment->use_expiring = (flags & EXTRA_USE_EXPIRING) != 0;
+    payment->examined = 0;
+    if (!flags_fit(payment) || !amounts_fit(payment) ||
+        (payment->up_to && !up_to_read(reader, payment)) ||
         ((payment->has_total || payment->divided) && !read_amount(reader, &payment->total)) ||
         (payment->has_total && !payment_total_fits(payment)) ||
         (payment->has_conditions && !conditions_read(reader, payment)) ||
@@ -174,16 +196,31 @@ bool payment_total_fits(const struct payment *payment)
     return fixed < payment->total && payment->total <= all;
 }
 
+void payment_legs_merge(struct payment *payment)
+{
+    assert(payment->use_expiring && payment->divided);
+    payment->legs[0] = payment->legs[payment->legs_count - 1];
+    payment->legs[0].amount = payment->total;
+    payment->legs_count = 1;
+    payment->divided = false;
+    for (uint32_t i = 0; payment->has_conditions && i < payment->conditions_count; i++) {
+        payment->conditions[i].side %= 2;
+    }
+}
+
 void payment_as_asked(struct payment *payment)
 {
     for (uint32_t i = 0; payment->decided && i < payment->legs_count; i++) {
         payment->legs[i].amount = payment_ceiling(payment, i);
     }
-    if (payment->divided) {
+    if (payment->divided && payment_follows(payment)) {
         payment->legs[0] = (struct leg){.amount = payment->total};
         payment->legs_count = 1;
         payment->has_legs = false;
+    } else if (payment->divided) {
+        payment_legs_merge(payment);
     }
+    payment->use_expiring = payment->use_expiring && !payment_follows(payment);
     payment->decided = false;
     payment->divided = false;
 }

@@ -20,6 +20,8 @@ enum status MUST_CHECK extras_read(struct reader *reader, struct payment *paymen
 
 /* Whether the total is above the sum of the fixed legs, and at most the sum of all legs. */
 bool payment_total_fits(const struct payment *payment);
+/* Replaces the divided legs of a payment with use_expiring by one leg of its main account. */
+void payment_legs_merge(struct payment *payment);
 /* Replaces the amounts that the leader decided or divided with those that the client sent. */
 void payment_as_asked(struct payment *payment);
 

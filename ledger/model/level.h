@@ -26,7 +26,8 @@ enum {
     LEVEL_ERASURE = 3,        /* new metadata is erasable (ledger/rules/erasure.c) */
     LEVEL_PERIOD = 3,
     LEVEL_BOOKS = 4, /* zone, future_seconds, `period` in may, restores_unapproved */
-    LEVEL_NEWEST = 4 + NEXT_LEVELS
+    LEVEL_CARDS = 5, /* ledger/rules/cards/ and ledger/rules/credit/ */
+    LEVEL_NEWEST = 5 + NEXT_LEVELS
 };
 
 #endif

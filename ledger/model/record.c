@@ -44,10 +44,10 @@ enum {
                      LEGS_MAX * (int)FORM_LEG_BYTES_MAX + EXTRAS_BYTES_MAX
 };
 
-/* Balances take up to 19 bytes, the three numbers up to 10 each; the head less than 96. */
+/* Balances take up to 19 bytes, the three numbers up to 10 each; the rest less than 128. */
 enum { SIDE_BYTES_MAX = 68 };
 static_assert(FORM_BYTES_MAX + 2 * LEGS_MAX * SIDE_BYTES_MAX + WAIT_BYTES_MAX + COUNTED_BYTES_MAX +
-                      96 + DIGEST_BYTES <=
+                      128 + DIGEST_BYTES <=
                   RECORD_BYTES_MAX,
               "every record fits its buffer");
 
@@ -208,6 +208,9 @@ __attribute__((flatten)) void record_write(struct buffer *out, struct text form,
     if (decision->ends_ns != 0) {
         write_time(out, decision->ends_ns);
     }
+    if (decision->has_expiring) {
+        write_u192(out, decision->expiring);
+    }
 }
 
 /* What stands beside the code. A part that is there says something: one value, one form. */
@@ -221,6 +224,7 @@ static bool parts_read(struct reader *reader, uint8_t flags, struct decision *de
     decision->follower_before = 0;
     decision->ends_ns = 0;
     decision->shares_id = false;
+    decision->has_expiring = false;
     decision->rule = 0;
     decision->counted.count = 0;
     if ((code_names_rule(decision->code) &&
@@ -349,15 +353,16 @@ static bool place_fits(const struct decision *decision, const struct payment *pa
                : decision->leg == 0 || decision->leg < payment->legs_count;
 }
 
-/* The record of an accepted raise ends with the new end of the hold. */
+/* After the sides: the end that a raise has set, and the credit that is left. */
 static bool end_read(struct reader *reader, const struct payment *payment,
                      struct decision *decision)
 {
-    if (payment->kind != KIND_RAISE) {
-        return true;
+    decision->ends_ns = payment->kind == KIND_RAISE ? read_time(reader) : 0;
+    if (payment->use_expiring) {
+        decision->has_expiring = true;
+        decision->expiring = read_u192(reader);
     }
-    decision->ends_ns = read_time(reader);
-    return decision->ends_ns > 0;
+    return payment->kind != KIND_RAISE || decision->ends_ns > 0;
 }
 
 enum status record_read_full(struct text bytes, uint64_t seq, struct record *record,

@@ -26,7 +26,9 @@ enum {
     ROW_WIDE_HELD = 1 << 12, /* held counters have 16 bytes, else 8 */
     ROW_METADATA = 1 << 13,  /* the seq of its metadata is there, else it is 0 */
     ROW_TIER = 1 << 14,      /* after the id: the seq of its tier, the tier, and its size */
+    ROW_EXPIRING = 1 << 15,  /* after the id: main, expires_to, the expiry and the due time */
     ROW_TIER_FIXED_BYTES = 9,
+    ROW_EXPIRING_BYTES = 32,
     ROW_TWO_BITS = 3,
     ROW_POSTED_STEPS_MAX = 2,
     ROW_LEVELS_STEP = 2, /* levels come in steps, else a growing account would grow too often */
@@ -49,6 +51,8 @@ static_assert(ACCOUNT_NUMBERS + 8 * (ACCOUNT_NUMBERS_COUNT + 2 + HISTORY_LEVELS)
                       16 + ACCOUNT_ID_BYTES_MAX + ROW_TIER_FIXED_BYTES + TIER_BYTES_MAX ==
                   ACCOUNT_ROW_BYTES_MAX,
               "the longest row has all fields in their widest form");
+static_assert((int)ROW_EXPIRING_BYTES <= ROW_TIER_FIXED_BYTES + TIER_BYTES_MAX,
+              "it takes the place of a tier");
 static_assert(ACCOUNT_ROW_BYTES_MAX <= 304, "accounts are rewritten for every payment");
 static_assert(CURRENCIES_MAX == UINT16_MAX, "a currency's number takes two bytes");
 
@@ -83,17 +87,6 @@ enum {
     POSITION_LEVEL = 84
 };
 static_assert(POSITION_LEVEL + 4 == POSITION_ROW_BYTES, "the row is as long as its fields");
-
-static void put_u128(uint8_t *at, u128 value)
-{
-    put_u64(at, (uint64_t)value);
-    put_u64(at + 8, (uint64_t)(value >> 64));
-}
-
-static u128 get_u128(const uint8_t *at)
-{
-    return (u128)get_u64(at + 8) << 64 | get_u64(at);
-}
 
 /* The lower so many bytes of a counter: 8, 16 or 24. */
 static uint8_t *counter_put(uint8_t *at, size_t bytes, struct u192 value)
@@ -173,7 +166,9 @@ static unsigned flags_of(const struct account *account)
            (unsigned)account->state << ROW_STATE_SHIFT | posted_steps(account) << ROW_POSTED_SHIFT |
            (held > UINT64_MAX ? ROW_WIDE_HELD : 0U) |
            (account->metadata_seq != 0 ? ROW_METADATA : 0U) |
-           (account->tier_seq != 0 ? ROW_TIER : 0U);
+           (account->tier_seq != 0 ? ROW_TIER
+            : account->main != 0   ? ROW_EXPIRING
+                                   : 0U);
 }
 
 static unsigned row_flags(struct text row)
@@ -182,16 +177,19 @@ static unsigned row_flags(struct text row)
 }
 
 /* Bytes after the id. */
-static size_t tier_bytes(struct text row, unsigned flags)
+static size_t suffix_bytes(struct text row, unsigned flags)
 {
-    return (flags & ROW_TIER) == 0 ? 0
+    if ((flags & (ROW_TIER | ROW_EXPIRING)) == 0) {
+        return 0;
+    }
+    return (flags & ROW_TIER) == 0 ? ROW_EXPIRING_BYTES
                                    : ROW_TIER_FIXED_BYTES + (size_t)(uint8_t)row.data[row.size - 1];
 }
 
 struct text account_row_id(struct text row)
 {
     const size_t fixed = fixed_bytes(row_flags(row));
-    row.size -= tier_bytes(row, row_flags(row));
+    row.size -= suffix_bytes(row, row_flags(row));
     assert(row.size > fixed);
     return (struct text){.data = row.data + fixed, .size = row.size - fixed};
 }
@@ -254,6 +252,13 @@ __attribute__((flatten)) size_t account_row_write(uint8_t row[ACCOUNT_ROW_BYTES_
         memcpy(at + 8, account->tier, account->tier_size);
         at += ROW_TIER_FIXED_BYTES + account->tier_size;
         at[-1] = account->tier_size;
+        assert(account->main == 0);
+    } else if ((flags & ROW_EXPIRING) != 0) {
+        put_u64(at, account->main);
+        put_u64(at + 8, account->expires_to);
+        put_u64(at + 16, (uint64_t)account->expires_ns);
+        put_u64(at + 24, (uint64_t)account->due_ns);
+        at += ROW_EXPIRING_BYTES;
     }
     return (size_t)(at - row);
 }
@@ -285,10 +290,17 @@ __attribute__((flatten)) void account_row_decode(struct text row, uint64_t numbe
     account->id_size = (uint8_t)id.size;
     account->tier_seq = 0;
     account->tier_size = 0;
+    account->main = 0;
     if ((flags & ROW_TIER) != 0) {
         account->tier_seq = get_u64((const uint8_t *)id.data + id.size);
         account->tier_size = begin[row.size - 1];
         memcpy(account->tier, id.data + id.size + 8, account->tier_size);
+    } else if ((flags & ROW_EXPIRING) != 0) {
+        const uint8_t *terms = (const uint8_t *)id.data + id.size;
+        account->main = get_u64(terms);
+        account->expires_to = get_u64(terms + 8);
+        account->expires_ns = (int64_t)get_u64(terms + 16);
+        account->due_ns = (int64_t)get_u64(terms + 24);
     }
     account->debit_normal = (flags & ROW_DEBIT_NORMAL) != 0;
     account->overdraft_kind = (flags & ROW_UNLIMITED) != 0 ? OVERDRAFT_UNLIMITED : OVERDRAFT_LIMIT;
@@ -318,8 +330,8 @@ enum status account_row_read(struct text row, uint64_t number, struct account *a
     if ((flags >> ROW_LEVELS_SHIFT & ROW_TWO_BITS) > ROW_LEVELS_STEPS_MAX ||
         (flags >> ROW_POSTED_SHIFT & ROW_TWO_BITS) > ROW_POSTED_STEPS_MAX ||
         (flags >> ROW_STATE_SHIFT & ROW_TWO_BITS) > ACCOUNT_STATE_MAX ||
-        row.size <= fixed_bytes(flags) + tier_bytes(row, flags) ||
-        tier_bytes(row, flags) > ROW_TIER_FIXED_BYTES + TIER_BYTES_MAX ||
+        row.size <= fixed_bytes(flags) + suffix_bytes(row, flags) ||
+        suffix_bytes(row, flags) > ROW_TIER_FIXED_BYTES + TIER_BYTES_MAX ||
         !account_id_valid(account_row_id(row))) {
         return STATUS_CORRUPT;
     }
@@ -395,131 +407,6 @@ enum status currency_row_read(struct text row, uint32_t number, struct currency 
     memcpy(read.code, code.data, code.size);
     *currency = read;
     return STATUS_OK;
-}
-
-/* Above a seq. */
-enum { FOLLOWED_STATUS_SHIFT = 56 };
-
-/* In the first word: a second amount of each leg follows the first ones. */
-#define FOLLOWED_HAS_PENDING ((uint64_t)1 << 63)
-/* The same with the raises as second amounts, followed by the end and two seqs. */
-#define FOLLOWED_HAS_RAISES ((uint64_t)1 << 62)
-enum { FOLLOWED_TAIL_BYTES = 24 };
-/* The row ends with two more amounts for each leg, and two seqs: the refunds of a hold. */
-#define FOLLOWED_HAS_REFUNDS ((uint64_t)1 << 61)
-enum { REFUNDS_LEG_BYTES = 32, REFUNDS_FIXED_BYTES = 16 };
-
-static bool has_pending(const struct followed *followed)
-{
-    u128 any = 0;
-    for (uint32_t i = 0; i < followed->legs_count; i++) {
-        any |= followed->pending[i];
-    }
-    return any != 0;
-}
-
-/* Returns the size of this part. */
-static size_t refunds_write(uint8_t *at, const struct followed *followed)
-{
-    if (followed->refund_seq == 0) {
-        return 0;
-    }
-    put_u64(at, followed->refund_seq);
-    put_u64(at + 8, followed->capture_seq);
-    for (size_t i = 0; i < followed->legs_count; i++) {
-        put_u128(at + REFUNDS_FIXED_BYTES + REFUNDS_LEG_BYTES * i, followed->refunded[i]);
-        put_u128(at + REFUNDS_FIXED_BYTES + REFUNDS_LEG_BYTES * i + 16, followed->refunding[i]);
-    }
-    return REFUNDS_FIXED_BYTES + REFUNDS_LEG_BYTES * (size_t)followed->legs_count;
-}
-
-/* at NULL: the row has no such part. */
-static bool refunds_read(const uint8_t *at, struct followed *followed)
-{
-    bool valid = true;
-    followed->refund_seq = at == NULL ? 0 : get_u64(at);
-    followed->capture_seq = at == NULL ? followed->capture_seq : get_u64(at + 8);
-    for (size_t i = 0; i < followed->legs_count; i++) {
-        const size_t offset = REFUNDS_FIXED_BYTES + REFUNDS_LEG_BYTES * i;
-        followed->refunded[i] = at == NULL ? 0 : get_u128(at + offset);
-        followed->refunding[i] = at == NULL ? 0 : get_u128(at + offset + 16);
-        valid = valid && followed->refunding[i] <= followed->refunded[i];
-    }
-    return valid && (at == NULL || followed->refund_seq != 0) &&
-           followed->capture_seq <= followed->newest_seq;
-}
-
-size_t followed_row_write(uint8_t row[FOLLOWED_ROW_BYTES_MAX], const struct followed *followed)
-{
-    const size_t count = followed->legs_count;
-    const bool pending = has_pending(followed);
-    const bool raises = followed->ends_ns != 0;
-    assert(followed->newest_seq > 0 && count <= LEGS_MAX && !(pending && raises));
-    put_u64(row, followed->newest_seq | (uint64_t)followed->status << FOLLOWED_STATUS_SHIFT |
-                     (pending ? FOLLOWED_HAS_PENDING : 0) | (raises ? FOLLOWED_HAS_RAISES : 0) |
-                     (followed->refund_seq != 0 ? FOLLOWED_HAS_REFUNDS : 0));
-    for (size_t i = 0; i < count; i++) {
-        put_u128(row + 8 + 16 * i, followed->taken[i]);
-        put_u128(row + 8 + 16 * (count + i), raises ? followed->raised[i] : followed->pending[i]);
-    }
-    size_t size = 8 + (pending || raises ? 32 : 16) * count;
-    if (raises) {
-        put_u64(row + size, (uint64_t)followed->ends_ns);
-        put_u64(row + size + 8, followed->capture_seq);
-        put_u64(row + size + 16, followed->raise_seq);
-        size += FOLLOWED_TAIL_BYTES;
-    }
-    return size + refunds_write(row + size, followed);
-}
-
-/* tail NULL: the row has none. */
-static bool followed_tail_read(const uint8_t *tail, struct followed *followed)
-{
-    followed->ends_ns = tail == NULL ? 0 : (int64_t)get_u64(tail);
-    followed->capture_seq = tail == NULL ? 0 : get_u64(tail + 8);
-    followed->raise_seq = tail == NULL ? 0 : get_u64(tail + 16);
-    return tail == NULL || (followed->ends_ns > 0 && !payment_waited(followed->status) &&
-                            followed->capture_seq <= followed->newest_seq &&
-                            followed->raise_seq <= followed->newest_seq);
-}
-
-enum status followed_row_read(struct text row, struct followed *followed)
-{
-    assert(followed != NULL);
-    const uint8_t *at = (const uint8_t *)row.data;
-    const uint64_t head = row.size < 8 ? 0 : get_u64(at);
-    const bool pending = (head & FOLLOWED_HAS_PENDING) != 0;
-    const bool raises = (head & FOLLOWED_HAS_RAISES) != 0;
-    const bool refunds = (head & FOLLOWED_HAS_REFUNDS) != 0;
-    const size_t leg_bytes = (pending || raises ? 32U : 16U) + (refunds ? REFUNDS_LEG_BYTES : 0U);
-    const size_t fixed_bytes =
-        (raises ? 8U + FOLLOWED_TAIL_BYTES : 8U) + (refunds ? REFUNDS_FIXED_BYTES : 0U);
-    const size_t count = row.size < fixed_bytes ? 0 : (row.size - fixed_bytes) / leg_bytes;
-    if (count < 1 || count > LEGS_MAX || row.size != fixed_bytes + count * leg_bytes ||
-        (pending && raises)) {
-        return STATUS_CORRUPT;
-    }
-    followed->newest_seq = head & (((uint64_t)1 << FOLLOWED_STATUS_SHIFT) - 1);
-    followed->status =
-        (enum payment_status)((head & (FOLLOWED_HAS_REFUNDS - 1)) >> FOLLOWED_STATUS_SHIFT);
-    followed->legs_count = (uint32_t)count;
-    for (size_t i = 0; i < count; i++) {
-        followed->taken[i] = get_u128(at + 8 + 16 * i);
-        followed->pending[i] = pending ? get_u128(at + 8 + 16 * (count + i)) : 0;
-        followed->raised[i] = raises ? get_u128(at + 8 + 16 * (count + i)) : 0;
-        if (followed->taken[i] >= STORED_AMOUNT_LIMIT || followed->raised[i] >= AMOUNT_LIMIT ||
-            followed->pending[i] > followed->taken[i]) {
-            return STATUS_CORRUPT;
-        }
-    }
-    const bool ended = followed->status >= PAYMENT_CAPTURED && followed->status <= PAYMENT_LAPSED;
-    const size_t refunds_bytes = REFUNDS_FIXED_BYTES + REFUNDS_LEG_BYTES * count;
-    return followed_tail_read(raises ? at + 8 + 32 * count : NULL, followed) &&
-                   refunds_read(refunds ? at + row.size - refunds_bytes : NULL, followed) &&
-                   followed->newest_seq > 0 && followed->newest_seq <= SEQ_MAX &&
-                   (followed->status == PAYMENT_PLAIN || ended) && pending == has_pending(followed)
-               ? STATUS_OK
-               : STATUS_CORRUPT;
 }
 
 void position_row_write(uint8_t at[POSITION_ROW_BYTES], const struct position *position)

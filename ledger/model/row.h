@@ -31,8 +31,19 @@ enum {
     CURRENCY_ROW_FIXED_BYTES = 136,                                      /* then the code */
     CURRENCY_ROW_BYTES_MAX = CURRENCY_ROW_FIXED_BYTES + CURRENCY_CODE_BYTES_MAX,
     POSITION_ROW_BYTES = 88,
-    FOLLOWED_ROW_BYTES_MAX = 48 + 64 * LEGS_MAX
+    FOLLOWED_ROW_BYTES_MAX = 56 + 112 * LEGS_MAX
 };
+
+static inline void put_u128(uint8_t *at, u128 value)
+{
+    put_u64(at, (uint64_t)value);
+    put_u64(at + 8, (uint64_t)(value >> 64));
+}
+
+static inline u128 get_u128(const uint8_t *at)
+{
+    return (u128)get_u64(at + 8) << 64 | get_u64(at);
+}
 
 /* Gives the size of the row. */
 size_t account_row_write(uint8_t row[ACCOUNT_ROW_BYTES_MAX], const struct account *account);

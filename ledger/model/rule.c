@@ -2,6 +2,7 @@
 #include "ledger/model/rule.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "base/system/clock.h"
 
 const char *const period_names[PERIOD_MAX + 2] = {[PERIOD_PAYMENT] = "payment",
@@ -26,11 +27,28 @@ void name_set(struct own_name *name, struct text text)
     memcpy(name->bytes, text.data, text.size);
 }
 
-bool rule_applies(const struct rule *rule, const struct account *account)
+static bool tier_fits(const struct rule *rule, const struct account *account)
+{
+    return !rule->has_tier || text_equal(name_text(&rule->tier), account_tier(account));
+}
+
+bool rule_counts(const struct rule *rule, const struct account *account)
 {
     return account->currency == rule->currency &&
            pattern_takes(name_text(&rule->debit), (struct text){account->id, account->id_size}) &&
-           (!rule->has_tier || text_equal(name_text(&rule->tier), account_tier(account)));
+           (tier_fits(rule, account) ||
+            (rule->counts_all_tiers && !MUTANT("other-tiers-not-counted")));
+}
+
+bool rule_applies(const struct rule *rule, const struct account *account)
+{
+    return rule_counts(rule, account) && tier_fits(rule, account);
+}
+
+bool payee_fits(struct text pattern, struct text id, bool debit_normal)
+{
+    return text_equal(pattern, TEXT("*")) ? !debit_normal || MUTANT("bank-unnamed")
+                                          : pattern_takes(pattern, id);
 }
 
 bool rule_touches(const struct rule *rule, struct text pattern)

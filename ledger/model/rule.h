@@ -1,8 +1,7 @@
 /*
  * Mandates and rules. A mandate allows its holder to pay from accounts that are not his; a rule
  * binds everybody. Both say which legs they cover and how much may pass, so they are one struct: a
- * mandate is a rule with a holder. Each is known by the seq of the command that made it, and
- * changes only once, when it is ended.
+ * mandate is a rule with a holder. Each is known by the seq of the command that made it.
  */
 #ifndef LEDGER_RULE_H
 #define LEDGER_RULE_H
@@ -38,7 +37,8 @@ void name_set(struct own_name *name, struct text text);
 
 struct rule {
     uint64_t seq;
-    uint64_t ended_seq; /* 0: nobody has ended it */
+    uint64_t ended_seq;   /* 0: nobody has ended it */
+    uint64_t updated_seq; /* of its newest update; 0: none */
     struct own_name id;
     struct own_name debit, credit; /* patterns; "*" where credit was left out */
     uint32_t currency;             /* number; 0: all */
@@ -60,6 +60,8 @@ struct rule {
     uint32_t within_seconds;           /* 1..HOLD_SECONDS_MAX; likewise */
     uint32_t approvers[APPROVERS_MAX]; /* numbers of users, each once */
     bool exempt_forced;
+    bool counts_forced;    /* it never refuses or delays a forced payment or an excess */
+    bool counts_all_tiers; /* and refuses only in its own */
     bool has_tier;
     struct own_name tier; /* empty: accounts without one */
 };
@@ -80,6 +82,11 @@ static inline bool rule_is_live(const struct rule *rule, int64_t time_ns)
     return rule->ended_seq == 0 && time_ns < rule->until_ns;
 }
 
+static inline uint64_t rule_changed_seq(const struct rule *rule)
+{
+    return rule->updated_seq != 0 ? rule->updated_seq : rule->seq;
+}
+
 static inline enum table rule_table(const struct rule *rule)
 {
     return rule->holder != 0 ? TABLE_MANDATES : TABLE_RULES;
@@ -87,6 +94,11 @@ static inline enum table rule_table(const struct rule *rule)
 
 /* Does a rule limit the debits of this account, given its id, currency and tier? */
 bool rule_applies(const struct rule *rule, const struct account *account);
+/* Does it count them? With counts_all_tiers, also in the tiers that it does not limit. */
+bool rule_counts(const struct rule *rule, const struct account *account);
+/* Does a mandate's `credit` take this payee? "*" takes no debit-normal account, since to credit
+ * such an account takes money out of it. */
+bool payee_fits(struct text pattern, struct text id, bool debit_normal);
 /* Does the pattern take any of the accounts that it is about? */
 bool rule_touches(const struct rule *rule, struct text pattern);
 /*

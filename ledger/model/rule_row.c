@@ -13,9 +13,12 @@ enum {
     ROW_HAS_TIER = 64,
     ROW_RESTORES_UNAPPROVED = 128
 };
+/* A row ends with these flags and the seq of its newest update, unless all of them are 0. */
+enum { MORE_COUNTS_FORCED = 1, MORE_COUNTS_ALL_TIERS = 2, MORE_ALL = 3, MORE_BYTES = 9 };
 enum { RULE_FIXED_BYTES = 55, IN_FORCE_FIXED_BYTES = 16, COUNTER_BYTES = 56 };
 
-static_assert(RULE_FIXED_BYTES + 4 * APPROVERS_MAX + 4 * sizeof(struct own_name) <= ROW_BYTES_MAX &&
+static_assert(RULE_FIXED_BYTES + MORE_BYTES + 4 * APPROVERS_MAX + 4 * sizeof(struct own_name) <=
+                      ROW_BYTES_MAX &&
                   IN_FORCE_FIXED_BYTES + 8 * IN_FORCE_MAX <= ROW_BYTES_MAX,
               "each fits its row");
 
@@ -75,7 +78,25 @@ size_t rule_row_write(const void *value, uint8_t *row)
     at = name_put(at, &rule->id);
     at = name_put(at, &rule->debit);
     at = name_put(at, &rule->credit);
-    return (size_t)((rule->has_tier ? name_put(at, &rule->tier) : at) - row);
+    at = rule->has_tier ? name_put(at, &rule->tier) : at;
+    if (rule->counts_forced || rule->counts_all_tiers || rule->updated_seq != 0) {
+        at[0] = (uint8_t)((rule->counts_forced ? MORE_COUNTS_FORCED : 0) |
+                          (rule->counts_all_tiers ? MORE_COUNTS_ALL_TIERS : 0));
+        put_u64(at + 1, rule->updated_seq);
+        at += MORE_BYTES;
+    }
+    return (size_t)(at - row);
+}
+
+static bool more_read(struct reader *reader, struct rule *rule)
+{
+    const uint8_t flags = read_u8(reader);
+    rule->updated_seq = read_u64(reader);
+    rule->counts_forced = (flags & MORE_COUNTS_FORCED) != 0;
+    rule->counts_all_tiers = (flags & MORE_COUNTS_ALL_TIERS) != 0;
+    return !reader->failed && flags <= (rule->holder != 0 ? 0 : MORE_ALL) &&
+           IMPLIES(rule->counts_all_tiers, rule->has_tier) && rule->updated_seq <= SEQ_MAX &&
+           (rule->updated_seq == 0 ? flags != 0 : rule->updated_seq > rule->seq);
 }
 
 static bool rule_makes_sense(const struct rule *rule)
@@ -128,6 +149,7 @@ enum status rule_row_read(struct text key, struct text row, void *value)
                    name_read(&reader, pattern_valid, &rule->debit) &&
                    name_read(&reader, pattern_valid, &rule->credit) &&
                    (!rule->has_tier || name_read(&reader, tier_valid, &rule->tier)) &&
+                   (reader_left(&reader) == 0 || more_read(&reader, rule)) &&
                    reader_left(&reader) == 0
                ? STATUS_OK
                : STATUS_CORRUPT;

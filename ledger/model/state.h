@@ -24,25 +24,38 @@ struct followed {
     enum payment_status
         status;          /* of a hold that has ended, or a wait (ledger/model/wait.h); else 0 */
     uint64_t newest_seq; /* of the newest that followed it; 0: none did */
-    uint32_t legs_count;
-    u128 taken[LEGS_MAX];   /* of each leg */
-    u128 pending[LEGS_MAX]; /* of that: by refunds that wait for approval */
-    /* Of a hold that was raised, extended or captured with `keep`; else all are 0. */
+    uint32_t legs_count; /* the amounts of further legs are undefined */
+    /* Of a hold that was raised, extended, lowered, or captured with `keep` or `force`; else 0. */
     int64_t ends_ns;      /* its present end */
     uint64_t capture_seq; /* of the newest capture; 0: none */
     uint64_t raise_seq;   /* of the newest raise; 0: none */
+    uint64_t lower_seq;   /* of the newest lowering; 0: none */
+    /* Of a hold: the newest record that changed its refunds. With any, capture_seq is set too. */
+    uint64_t refund_seq;
+    u128 taken[LEGS_MAX];   /* of each leg */
+    u128 pending[LEGS_MAX]; /* of that: by refunds that wait for approval */
+    /* The rest is of holds. */
+    u128 excess[LEGS_MAX]; /* of `taken`: by forced captures, beyond what was held */
     u128 raised[LEGS_MAX];
-    /* Of a hold: its own refunds and those of its captures. With any, capture_seq is set too. */
-    uint64_t refund_seq; /* of the newest record that changed them; 0: there are none */
-    u128 refunded[LEGS_MAX];
-    u128 refunding[LEGS_MAX]; /* of that: by refunds that are pending approval */
+    u128 lowered[LEGS_MAX];
+    u128 lowered_raises[LEGS_MAX]; /* of that: from the raises */
+    u128 refunded[LEGS_MAX];       /* by its own refunds and those of its captures */
+    u128 refunding[LEGS_MAX];      /* of that: by refunds that are pending approval */
 };
 
-/* What is left of a leg: its amount, plus raises, minus captures or refunds. */
+/* The amount of a leg, plus raises and excess, minus what was lowered. */
+static inline u128 followed_whole(const struct followed *followed, const struct payment *original,
+                                  uint32_t leg)
+{
+    const u128 gross = original->legs[leg].amount + followed->raised[leg] + followed->excess[leg];
+    return followed->lowered[leg] < gross ? gross - followed->lowered[leg] : 0;
+}
+
+/* What is left of a leg after its captures or refunds. */
 static inline u128 followed_left(const struct followed *followed, const struct payment *original,
                                  uint32_t leg)
 {
-    const u128 whole = original->legs[leg].amount + followed->raised[leg];
+    const u128 whole = followed_whole(followed, original, leg);
     return followed->taken[leg] < whole ? whole - followed->taken[leg] : 0;
 }
 
@@ -105,9 +118,11 @@ struct decision {
     uint64_t rule;       /* seq of the mandate or rule that refused it (code_names_rule); else 0 */
     /* Of a payment that follows one: who did so before; 0: nobody. */
     uint64_t follower_before;
-    int64_t ends_ns; /* of an accepted raise: the new end of its hold; else 0 */
-    bool shares_id;  /* payment_shares_id */
-    bool keeps_id;   /* batch_aborted, yet its id is consumed: only in imports of store format 3 */
+    int64_t ends_ns;      /* of an accepted raise: the new end of its hold; else 0 */
+    bool shares_id;       /* payment_shares_id */
+    bool has_expiring;    /* it has use_expiring and makes entries */
+    struct u192 expiring; /* then: the unexpired credit of its main account afterwards */
+    bool keeps_id; /* batch_aborted, yet its id is consumed: only in imports of store format 3 */
     enum metadata_form metadata_form;
     struct digest salt; /* readable: the first SALT_BYTES; erased: the hash */
     struct wait wait;

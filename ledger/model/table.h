@@ -32,6 +32,8 @@ enum table {
     TABLE_ACCOUNT_DUE,
     TABLE_ACCOUNT_DATES,
     TABLE_DIGEST_MARKS,
+    TABLE_CREDITS,
+    TABLE_EXPIRIES,
     TABLE_COUNT,
     /* The store keeps parts of the tables above in these. Only ledger/storage/ uses them. */
     TABLE_ID_RUNS = TABLE_COUNT,
@@ -148,6 +150,8 @@ enum status scrub_key(struct scrub *scrub, const struct store_row *row, const vo
 enum status scrub_rule(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_given_id(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_counter(struct scrub *scrub, const struct store_row *row, const void *value);
+enum status scrub_credits(struct scrub *scrub, const struct store_row *row, const void *value);
+enum status scrub_expiry(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_in_force(struct scrub *scrub, const struct store_row *row, const void *value);
 
 #endif

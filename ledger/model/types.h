@@ -89,7 +89,17 @@ struct account {
     uint64_t entries_count;
     uint64_t history_seq[HISTORY_LEVELS];
     char tier[TIER_BYTES_MAX];
+    /* The number of its main account. 0: it does not expire, and the next three mean nothing. */
+    uint64_t main;
+    uint64_t expires_to; /* number */
+    int64_t expires_ns;
+    int64_t due_ns; /* its key in table `expiries`; 0: it is not there */
 };
+
+static inline bool account_has_expired(const struct account *account, int64_t time_ns)
+{
+    return account->main != 0 && time_ns >= account->expires_ns;
+}
 
 #define PERIOD_KEY "period" /* in table meta */
 
@@ -137,5 +147,11 @@ extern const char *const account_state_names[]; /* NULL behind the last */
 extern const char *const account_normal_names[];
 /* posted - held + overdraft limit; meaningless where the overdraft is unlimited. */
 i128 account_available(const struct account *account);
+
+/* The same as clients see it: 0 from the account's expiry on. */
+static inline i128 account_available_at(const struct account *account, int64_t time_ns)
+{
+    return account_has_expired(account, time_ns) ? 0 : account_available(account);
+}
 
 #endif

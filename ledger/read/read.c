@@ -184,6 +184,11 @@ static void outcome_fill(const struct record *record, const struct payment_shown
     outcome->original = (struct standing){0};
     outcome->misfit = (struct misfit){0};
     outcome->status = PAYMENT_PLAIN; /* see status_fill */
+    outcome->main.size = 0;
+    if (decision->has_expiring) {
+        outcome->main = payment_side(&view->payment, payment_main_side(&view->payment))->text;
+        outcome->expiring = decision->expiring;
+    }
     rows_fill(decision, view, outcome);
 }
 
@@ -267,7 +272,7 @@ static enum status status_fill(struct store_txn *txn, const struct decision *dec
     return status;
 }
 
-/* A refused sweep shows its ceilings only: the decided amounts would give balances away. */
+/* A refusal shows only what was sent: the decided amounts would give balances away. */
 static void extras_fill(const struct decision *decision, const struct payment *recorded,
                         struct payment *shown)
 {
@@ -277,6 +282,9 @@ static void extras_fill(const struct decision *decision, const struct payment *r
     }
     if (recorded->decided && !decision_has_effect(decision)) {
         payment_as_asked(shown);
+    }
+    if (recorded->use_expiring && recorded->divided && !decision_has_effect(decision)) {
+        payment_legs_merge(shown);
     }
     shown->has_end = decision->ends_ns != 0;
     shown->ends_ns = decision->ends_ns;
@@ -303,7 +311,7 @@ static enum status payment_fill(struct store_txn *txn, const struct record *reco
     if (payment_has_extras(payment)) {
         extras_fill(decision, payment, &view->payment);
     }
-    for (uint32_t i = 0; i < payment->legs_count; i++) {
+    for (uint32_t i = 0; i < view->payment.legs_count; i++) {
         const enum status status = name_leg(txn, &view->payment.legs[i]);
         if (status != STATUS_OK) {
             return status;
@@ -407,6 +415,8 @@ static enum status taken_fill(struct store_txn *txn, uint64_t seq, struct paymen
     for (uint32_t i = 0; i < legs_count; i++) {
         view->taken[i] = status == STATUS_OK ? followed.taken[i] - followed.pending[i] : 0;
         view->raised[i] = status == STATUS_OK ? followed.raised[i] : 0;
+        view->lowered[i] = status == STATUS_OK ? followed.lowered[i] : 0;
+        view->excess[i] = status == STATUS_OK ? followed.excess[i] : 0;
         view->refunded[i] = status == STATUS_OK ? followed.refunded[i] - followed.refunding[i] : 0;
     }
     return STATUS_OK;

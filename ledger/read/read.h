@@ -66,6 +66,9 @@ enum status MUST_CHECK recall_names(struct store_txn *txn, struct command *comma
 /* Views of values in memory; their texts point into these. */
 void account_shown_of(const struct account *account, const struct currency *currency,
                       struct account_shown *view);
+/* Adds the terms of an expiring account, or the credit of a main account, at this ledger time. */
+void account_shown_credit(struct view *view, const struct account *account, int64_t time_ns,
+                          struct account_shown *shown);
 void currency_shown_of(const struct currency *currency, struct currency_shown *view);
 
 /* The digest at `seq` of a journal that ends at `last`. STATUS_NOT_FOUND: no entry ends there. */

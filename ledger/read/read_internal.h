@@ -49,6 +49,10 @@ enum status MUST_CHECK run_payment_then_add(struct run *run, uint64_t seq);
 enum status MUST_CHECK run_account_show(struct run *run, uint64_t number);
 /* Accounts with the query's prefix that the asker sees, in the order of their ids, behind *id. */
 enum status MUST_CHECK run_named_list(struct run *run, struct row_key *id);
+/* The expiring accounts of the account that the query names, in the order of their opening. */
+enum status MUST_CHECK run_credit_list(struct run *run);
+/* As run_account, for an expiring account that the asker sees only through its main account. */
+enum status MUST_CHECK run_credit_seen(struct run *run, uint64_t *number);
 /* Moves *id to the next of these accounts. STATUS_NOT_FOUND at the end. */
 enum status MUST_CHECK run_named_next(struct run *run, struct row_key *id, uint64_t *number);
 enum status MUST_CHECK run_sum(struct run *run);

@@ -35,8 +35,10 @@ enum status misfit_find(struct store_txn *txn, const struct decision *refusal,
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     if (refusal->code == CODE_HOLD_ENDED) {
-        misfit->ended_ns =
-            has_ender ? found->time_ns : hold_ends_ns(&command.payment, found->time_ns);
+        /* A forced capture may have come long after the end. */
+        misfit->ended_ns = command.payment.force ? 0
+                           : has_ender           ? found->time_ns
+                                                 : hold_ends_ns(&command.payment, found->time_ns);
         return STATUS_OK;
     }
     misfit->status = found->code != CODE_OK ? MISFIT_REFUSED : MISFIT_TAKEN;

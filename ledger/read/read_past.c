@@ -325,6 +325,7 @@ enum status run_line_fill(struct run *run, const struct account *account,
     line->payment = record->id;
     line->refund = payment->kind == KIND_REFUND;
     line->capture = payment->kind == KIND_CAPTURE;
+    line->expiry = payment->kind == KIND_EXPIRY;
     line->original = payment->original;
     line->reference = payment->reference;
     status = read_original_reference(run->txn, payment, &line->original_reference);

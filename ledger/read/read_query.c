@@ -63,6 +63,15 @@ static enum status account_add(struct run *run, uint64_t number)
     }
     struct account_shown view;
     account_shown_of(&account, &currency, &view);
+    const enum status listed =
+        account.main != 0
+            ? STATUS_OK
+            : store_value(run->txn, TABLE_CREDITS, key_of_number(&number), &(struct text){0});
+    if (listed == STATUS_OK) {
+        account_shown_credit(run_view(run), &account, run->head.time_ns, &view);
+    } else if (listed != STATUS_NOT_FOUND) {
+        return listed;
+    }
     if (account.metadata_seq != 0) {
         view.metadata = state_account_metadata(run_view(run), &account, &view.metadata_erased);
     }
@@ -158,7 +167,10 @@ enum status run_account(const struct run *run, uint64_t *number)
 static enum status run_account_get(struct run *run)
 {
     uint64_t number;
-    const enum status status = run_account(run, &number);
+    enum status status = run_account(run, &number);
+    if (status == STATUS_OK && number == 0 && run->viewer != NULL) {
+        status = run_credit_seen(run, &number);
+    }
     if (status != STATUS_OK) {
         return status;
     }
@@ -295,6 +307,9 @@ static enum status run_account_list(struct run *run)
 {
     struct row_key last = {0};
     enum status status = run_past_begin(run, &run->query->to);
+    if (status == STATUS_OK && run->query->of_main) {
+        return run_credit_list(run);
+    }
     if (status == STATUS_OK && run->query->cursor != 0) {
         status = opened_at(run, run->query->cursor, &last);
         if (status == STATUS_NOT_FOUND) {

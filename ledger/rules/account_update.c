@@ -1,12 +1,14 @@
 /*
- * account.update: which changes of an account's state, overdraft, metadata and tier are allowed.
- * What is so already is no change, whoever made it; so a retry is answered with what stands.
+ * account.update: which changes of an account's state, overdraft, metadata, tier and expiry are
+ * allowed. What is so already is no change, whoever made it; so a retry is answered with what
+ * stands.
  */
 #include "base/mutant.h"
 #include "base/text/json_same.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/level.h"
 #include "ledger/model/state.h"
+#include "ledger/rules/credit/terms.h"
 
 /* Erased metadata is empty, and so differs from that of every request. */
 static struct text metadata_of(struct view *view, const struct account *account)
@@ -14,6 +16,12 @@ static struct text metadata_of(struct view *view, const struct account *account)
     bool erased = false;
     const struct text metadata = state_account_metadata(view, account, &erased);
     return metadata.size > 0 || erased ? metadata : TEXT("{}");
+}
+
+static bool moves_expiry(const struct account_update *update, const struct account *account)
+{
+    return update->has_expires_at &&
+           (account->main == 0 || update->expires_at_ns != account->expires_ns);
 }
 
 /* Metadata and tier have their own seqs, or a stolen key could fail every freeze with if_seq. */
@@ -25,7 +33,7 @@ static bool changes_terms(const struct account_update *update, const struct acco
         (overdraft->kind == OVERDRAFT_UNLIMITED || overdraft->limit == account->overdraft_limit);
     return (!update->has_metadata && !update->has_tier) ||
            (update->has_state && update->state != account->state) ||
-           (update->has_overdraft && !same_overdraft);
+           (update->has_overdraft && !same_overdraft) || moves_expiry(update, account);
 }
 
 /* Has the state, overdraft or tier changed since if_seq, and would the update change it again? */
@@ -59,6 +67,7 @@ bool account_update_seen(struct view *view, const struct command *command, struc
     if (stands->has_tier && !text_equal(stands->tier, account_tier(&account))) {
         stands->has_tier = false; /* differs from the request, without borrowing from `account` */
     }
+    stands->has_expires_at = stands->has_expires_at && !moves_expiry(stands, &account);
     seen->number = account.number;
     seen->code = CODE_OK;
     return true;
@@ -95,6 +104,10 @@ enum code account_update_decide(struct view *view, const struct command *command
         decision->leg = ACCOUNT_PART_METADATA;
         return CODE_CHANGED_MEANWHILE;
     }
+    const enum code code = credit_update_decide(update, &account, decision);
+    if (code != CODE_OK) {
+        return code;
+    }
     if (update->has_state && update->state == ACCOUNT_CLOSED && !is_empty(&account)) {
         decision->field = FIELD_STATE;
         return CODE_ACCOUNT_NOT_EMPTY;
@@ -127,6 +140,9 @@ void account_update_effect(struct view *view, const struct command *command,
     }
     if (update->has_tier) {
         account_tier_set(&account, update->tier, decision->seq);
+    }
+    if (moves_expiry(update, &account)) {
+        credit_expiry_move(view, update->expires_at_ns, decision, &account);
     }
     state_account_put(view, &account);
 }

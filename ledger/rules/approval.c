@@ -115,6 +115,7 @@ static bool is_step_of(const struct payment *step, const struct payment *first)
 {
     bool same = step->kind == first->kind && step->force == first->force &&
                 step->all_captures == first->all_captures &&
+                step->use_expiring == first->use_expiring &&
                 step->legs_count == first->legs_count &&
                 step->has_effective_at == first->has_effective_at &&
                 step->effective_at_ns == first->effective_at_ns &&

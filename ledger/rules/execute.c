@@ -7,6 +7,8 @@
 #include "base/mutant.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/level.h"
+#include "ledger/rules/credit/expiry.h"
+#include "ledger/rules/credit/terms.h"
 #include "ledger/rules/rights.h"
 #include "ledger/rules/void.h"
 
@@ -34,6 +36,7 @@ static void decision_begin(struct decision *decision, const struct execution *ex
     decision->counted.count = 0;
     decision->shares_id = command->kind == COMMAND_PAYMENT && payment_shares_id(&command->payment);
     decision->keeps_id = false;
+    decision->has_expiring = false;
     decision->wait.status = PAYMENT_PLAIN;
     decision->sides_count = 0;
 }
@@ -116,7 +119,7 @@ enum code account_open_decide(struct view *view, const struct command *command,
         decision->field = FIELD_CURRENCY;
         return CODE_CURRENCY_NOT_FOUND;
     }
-    return CODE_OK;
+    return credit_terms_given(open) ? credit_open_decide(view, open, decision) : CODE_OK;
 }
 
 void account_open_effect(struct view *view, const struct command *command,
@@ -144,6 +147,9 @@ void account_open_effect(struct view *view, const struct command *command,
     assert(open->overdraft.limit < STORED_AMOUNT_LIMIT);
     memcpy(account.id, open->id.data, open->id.size);
     account_tier_set(&account, open->tier, decision->seq);
+    if (credit_terms_given(open)) {
+        credit_open_effect(view, open, decision, &account);
+    }
     state_account_put(view, &account);
     currency.accounts_count++;
     state_currency_put(view, &currency);
@@ -217,6 +223,16 @@ void ledger_record(struct view *view, const struct command *command, struct text
     record_put(view, command, form, decision);
 }
 
+static void effect_do(struct view *view, const struct command *command, struct decision *decision,
+                      struct plan *plan)
+{
+    if (decision_has_effect(decision)) {
+        command_row(command->kind)->effect(view, command, decision, plan);
+    } else if (command_is_expiry(command)) {
+        expiry_refused(view, &command->payment);
+    }
+}
+
 void ledger_execute(struct view *view, const struct execution *execution, uint64_t seq,
                     const struct command *command, struct text form, struct decision *decision)
 {
@@ -245,9 +261,7 @@ void ledger_execute(struct view *view, const struct execution *execution, uint64
         buffer_clear(&view->record);
         return;
     }
-    if (decision_has_effect(decision)) {
-        row->effect(view, command, decision, &plan);
-    }
+    effect_do(view, command, decision, &plan);
     ledger_record(view, command, form, decision);
 }
 
@@ -257,9 +271,7 @@ void ledger_do(struct view *view, const struct command *command, struct text for
     struct plan plan;
     plan_begin(&plan);
     decision->sides_count = 0;
-    if (decision_has_effect(decision)) {
-        command_row(command->kind)->effect(view, command, decision, &plan);
-    }
+    effect_do(view, command, decision, &plan);
     record_put(view, command, form, decision);
 }
 

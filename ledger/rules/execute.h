@@ -4,9 +4,9 @@
  * but the entry's time, no floats, no pointer or hash order.
  *
  * The order of checks is a contract with clients (docs/reference/protocol.md): id seen before,
- * original, accounts exist, currency, accounts differ, closed accounts, preconditions (reference),
- * valid_until, up_to amounts, overflow, frozen accounts, balance limits, conditions, mandates,
- * rules; each check runs over all legs before the next check begins.
+ * original, accounts exist, currency, accounts differ, closed accounts, expired accounts,
+ * preconditions (reference), valid_until, up_to amounts, overflow, frozen accounts, balance limits,
+ * conditions, mandates, rules; each check runs over all legs before the next check begins.
  */
 #ifndef LEDGER_EXECUTE_H
 #define LEDGER_EXECUTE_H

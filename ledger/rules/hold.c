@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "ledger/model/history.h"
+#include "ledger/rules/credit/spending.h"
 
 #define SECOND_NS ((int64_t)1000000000)
 static_assert(HOLD_SECONDS_MAX < INT64_MAX / 1000000000 / 100, "an end is a time");
@@ -44,13 +45,12 @@ struct change {
 static struct change change_of(const struct payment *payment, const struct plan *plan, uint32_t leg)
 {
     const u128 amount = payment->legs[leg].amount;
-    const bool keeps =
-        payment->keep || (payment->kind == KIND_CAPTURE && MUTANT("capture-keeps-the-rest"));
+    const u128 held = payment_reserves(payment) ? 0 : plan->held[leg];
+    const bool keeps = payment->kind == KIND_LOWER || payment->keep ||
+                       (payment->kind == KIND_CAPTURE && MUTANT("capture-keeps-the-rest"));
     return (struct change){.posted = payment->kind == KIND_CAPTURE ? amount : 0,
                            .held = payment_reserves(payment) ? amount : 0,
-                           .given_back = payment_reserves(payment) ? 0
-                                         : keeps                   ? amount
-                                                                   : plan->held[leg]};
+                           .given_back = keeps && amount < held ? amount : held};
 }
 
 static struct change change_of_wait(enum payment_status status, u128 amount)
@@ -162,6 +162,9 @@ static u128 promised(const struct plan *plan, uint32_t side)
 static bool none_frozen(const struct payment *payment, const struct plan *plan,
                         struct decision *decision)
 {
+    if (payment->use_expiring && payment->kind != KIND_REFUND) {
+        return spending_none_frozen(payment, plan, decision);
+    }
     for (uint32_t side = 0; side < 2 * payment->legs_count; side++) {
         const struct account *account = &plan->accounts[plan->side_account[side]];
         const bool held_longer = payment->extends && (side % 2 == 1) == account->debit_normal;

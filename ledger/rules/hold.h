@@ -2,8 +2,9 @@
  * Money that is held: promised to the payee, and not paid yet. A hold adds each leg to debits_held
  * of its debit account and to credits_held of its credit account. What an account may have to pay
  * lowers what it has available; what it may get never raises it. A capture or a release takes all
- * that is left of the hold away again; a capture with `keep` only what it posts. A raise adds to
- * the hold. A payment that waits for approval holds its money in the same way.
+ * that is left of the hold away again; a capture with `keep` only what it posts, and a lowering its
+ * amounts. A raise adds to the hold. A payment that waits for approval holds its money in the same
+ * way.
  */
 #ifndef LEDGER_HOLD_H
 #define LEDGER_HOLD_H

@@ -10,15 +10,24 @@
 #include "ledger/model/level.h"
 #include "ledger/model/rule.h"
 
+/* Far above every limit, and far enough below 2^128 for one more payment. */
+#define COUNT_MAX ((u128)1 << 127)
+
+static uint64_t debit_counted(const struct payment *payment, uint32_t leg)
+{
+    return payment->legs[MUTANT("credit-has-own-counter") ? leg : payment_party_leg(payment, leg)]
+        .debit.number;
+}
+
 struct share share_take(const struct rule *rule, const struct payment *payment, uint64_t *legs)
 {
     assert(*legs != 0);
     struct share share = {.leg = (uint32_t)__builtin_ctzll(*legs)};
     assert(share.leg < payment->legs_count);
-    share.account = rule->holder != 0 ? 0 : payment->legs[share.leg].debit.number;
+    share.account = rule->holder != 0 ? 0 : debit_counted(payment, share.leg);
     for (uint32_t i = share.leg; i < payment->legs_count; i++) {
         if ((*legs & leg_bit(i)) != 0 &&
-            (rule->holder != 0 || payment->legs[i].debit.number == share.account)) {
+            (rule->holder != 0 || debit_counted(payment, i) == share.account)) {
             share.amount += payment->legs[i].amount;
             *legs &= ~leg_bit(i);
         }
@@ -36,13 +45,15 @@ static uint64_t legs_covered(const struct rule *rule, const struct payment *paym
 {
     uint64_t legs = 0;
     if (rule->exempt_forced &&
-        (payment->force || (payment->kind == KIND_REFUND && MUTANT("every-refund-exempt")))) {
+        (payment->kind == KIND_REFUND ? payment->force || MUTANT("every-refund-exempt")
+                                      : payment->force && MUTANT("forced-payment-exempt"))) {
         return 0;
     }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
-        const struct account *debit = &plan->accounts[plan->side_account[2 * i]];
-        const struct account *credit = &plan->accounts[plan->side_account[2 * i + 1]];
-        if (rule_applies(rule, debit) &&
+        const uint32_t party = MUTANT("credit-passes-rules") ? i : payment_party_leg(payment, i);
+        const struct account *debit = &plan->accounts[plan->side_account[2 * party]];
+        const struct account *credit = &plan->accounts[plan->side_account[2 * party + 1]];
+        if (rule_counts(rule, debit) &&
             pattern_takes(name_text(&rule->credit), (struct text){credit->id, credit->id_size})) {
             legs |= leg_bit(i);
         }
@@ -59,19 +70,34 @@ uint64_t legs_moving(const struct payment *payment)
     return legs;
 }
 
+/* Whether it counts a share of the payment without comparing it with `max`. */
+static bool only_counts(const struct rule *rule, const struct payment *payment,
+                        const struct plan *plan, uint32_t leg)
+{
+    if (rule->holder != 0) {
+        return payment->kind == KIND_CAPTURE;
+    }
+    const uint32_t side = 2 * payment_party_leg(payment, leg);
+    return (payment_forces_debit(payment) &&
+            (rule->counts_forced || MUTANT("force-passes-rules"))) ||
+           (rule->counts_all_tiers &&
+            !rule_applies(rule, &plan->accounts[plan->side_account[side]]));
+}
+
 /* One mandate or rule against the legs that it covers. False: it refuses them. */
 static bool rule_allows(struct view *view, const struct rule *rule, const struct payment *payment,
-                        const struct plan *plan, uint64_t legs, struct decision *decision,
-                        struct beyond *beyond)
+                        const u128 *earlier, const struct plan *plan, uint64_t legs,
+                        struct decision *decision, struct beyond *beyond)
 {
-    /* A limit per payment applies to a hold with all its raises. */
-    const bool whole_hold = payment->kind == KIND_RAISE && rule->per == PERIOD_PAYMENT;
+    /* A limit per payment applies to a hold with all its raises, or all its captures. */
+    const bool whole_hold = (payment->kind == KIND_RAISE || payment->kind == KIND_CAPTURE) &&
+                            rule->per == PERIOD_PAYMENT;
     legs &= whole_hold ? UINT64_MAX : legs_moving(payment);
     for (uint64_t rest = rule->has_max ? legs : 0; rest != 0;) {
         const uint64_t before = rest;
         struct share share = share_take(rule, payment, &rest);
         for (uint32_t i = 0; whole_hold && share.amount > 0 && i < payment->legs_count; i++) {
-            share.amount += (before & ~rest & leg_bit(i)) != 0 ? plan->held[i] : 0;
+            share.amount += (before & ~rest & leg_bit(i)) != 0 ? earlier[i] : 0;
         }
         struct counter counter = {0};
         if (rule->per != PERIOD_PAYMENT) {
@@ -84,7 +110,7 @@ static bool rule_allows(struct view *view, const struct rule *rule, const struct
         const bool dated = MUTANT("limit-by-effective-time") && payment->has_effective_at;
         const u128 left = counter_left(&counter, rule,
                                        dated ? payment->effective_at_ns : window_time_ns(decision));
-        if (share.amount <= left) {
+        if (share.amount <= left || only_counts(rule, payment, plan, share.leg)) {
             continue;
         }
         if (rule->approvers_count > 0) {
@@ -110,8 +136,8 @@ static bool rule_allows(struct view *view, const struct rule *rule, const struct
     return true;
 }
 
-bool limits_allow(struct view *view, const struct payment *payment, const struct plan *plan,
-                  struct decision *decision, struct beyond *beyond)
+bool limits_allow(struct view *view, const struct payment *payment, const u128 *earlier,
+                  const struct plan *plan, struct decision *decision, struct beyond *beyond)
 {
     struct rule rule;
     struct in_force rules;
@@ -121,7 +147,7 @@ bool limits_allow(struct view *view, const struct payment *payment, const struct
          i++) {
         const struct cover *cover = &plan->mandates.list[i];
         if (state_rule_of(view, TABLE_MANDATES, cover->seq, &rule) &&
-            !rule_allows(view, &rule, payment, plan, cover->legs, decision, beyond)) {
+            !rule_allows(view, &rule, payment, earlier, plan, cover->legs, decision, beyond)) {
             return false;
         }
     }
@@ -131,8 +157,8 @@ bool limits_allow(struct view *view, const struct payment *payment, const struct
     (void)state_in_force(view, 0, &rules);
     for (uint32_t i = 0; i < rules.count; i++) {
         if (state_rule_of(view, TABLE_RULES, rules.seqs[i], &rule) &&
-            !rule_allows(view, &rule, payment, plan, legs_covered(&rule, payment, plan), decision,
-                         beyond)) {
+            !rule_allows(view, &rule, payment, earlier, plan, legs_covered(&rule, payment, plan),
+                         decision, beyond)) {
             return false;
         }
     }
@@ -189,7 +215,8 @@ static void share_count(struct view *view, const struct rule *rule, const struct
         counter.resets_ns = period_resets_ns(rule->per, time_ns);
         counter.used = 0;
     }
-    counter.used += share->amount;
+    counter.used =
+        counter.used + share->amount < COUNT_MAX ? counter.used + share->amount : COUNT_MAX;
     counter.first_seq = counter.first_seq != 0 ? counter.first_seq : decision->seq;
     counter.changed_seq = decision->seq;
     view_put(view, TABLE_COUNTERS, counter_key(key, rule->seq, share->account), &counter);

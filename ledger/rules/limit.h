@@ -22,13 +22,14 @@ static inline bool limits_matter(const struct view *view, const struct plan *pla
 
 /*
  * Judges a payment, hold or refund that has passed all other checks, against the mandates that
- * rights_on_legs has found (plan->mandates), then against all rules. Writes nothing.
+ * rights_on_legs has found (plan->mandates), then against all rules. Writes nothing. For a raise or
+ * an excess, a limit per payment also counts the `earlier` amount of each leg.
  *
  * False: CODE_LIMIT_EXCEEDED, with all that the decision says of it. Else decision->counted has
  * what limits_count will move: everything that covers it, but for the rules in *beyond.
  */
-bool limits_allow(struct view *view, const struct payment *payment, const struct plan *plan,
-                  struct decision *decision, struct beyond *beyond);
+bool limits_allow(struct view *view, const struct payment *payment, const u128 *earlier,
+                  const struct plan *plan, struct decision *decision, struct beyond *beyond);
 
 /*
  * Has the payment that took seq passed these mandates, with these legs? Not where its sender paid
@@ -45,7 +46,7 @@ void limits_count(struct view *view, const struct payment *payment,
                   const struct decision *decision);
 
 /* How many counters the payments of one sender, with so many legs in all, may move.
- * ends_count: how many of them end a hold, and so may restore the mandates of other senders. */
+ * ends_count: how many of them may change the mandates of other senders. */
 uint32_t limits_counters_max(struct view *view, uint32_t legs_count, uint32_t ends_count);
 
 /* A bit for each leg whose amount is not 0. */

@@ -8,7 +8,7 @@
 #include "base/mutant.h"
 #include "ledger/model/extras.h"
 #include "ledger/model/level.h"
-#include "ledger/rules/divide.h"
+#include "ledger/rules/cards/total.h"
 #include "ledger/rules/hold.h"
 
 struct original {
@@ -21,6 +21,7 @@ struct original {
     struct followed *hold;
     uint64_t hold_seq;
     struct followed hold_room;
+    bool is_over; /* of a forced capture: the hold has ended, so that nothing is left of it */
 };
 
 /* The hold is consulted at every level, so that `all_captures` is right for older holds too. */
@@ -64,17 +65,21 @@ static bool original_find(struct view *view, const struct payment *payment,
     original->code =
         seen.code == CODE_APPROVAL_NEEDED && MUTANT("pending-is-followed") ? CODE_OK : seen.code;
     original->time_ns = seen.time_ns;
-    if (original->code != CODE_OK && original->command.payment.decided) {
-        /* The refusal of what follows a refused sweep must not show its decided amounts. */
-        payment_as_asked(&original->command.payment);
+    struct payment *first = &original->command.payment;
+    state_followed(view, seen.now_seq, first->legs_count, &original->followed);
+    if (original->code != CODE_OK && (first->decided || (first->use_expiring && first->divided))) {
+        /* The refusal of what follows a refused payment must not show its decided amounts. */
+        payment_as_asked(first);
     }
-    state_followed(view, seen.now_seq, original->command.payment.legs_count, &original->followed);
+    original->is_over = payment_is_forced_capture(payment) &&
+                        original->followed.status != PAYMENT_PLAIN &&
+                        !MUTANT("ended-hold-still-pays");
     hold_find(view, payment, original);
     return view->error == STATUS_OK;
 }
 
-/* Payments and captures are refunded. Holds are captured, released, raised, or refunded with
- * `all_captures`. */
+/* Payments and captures are refunded. Holds are captured, released, raised, lowered, or refunded
+ * with `all_captures`. */
 static bool is_of_kind(const struct payment *payment, const struct payment *original)
 {
     return payment->kind == KIND_REFUND && !payment->all_captures
@@ -97,7 +102,7 @@ static u128 amount_left(const struct original *original, uint32_t leg)
     const struct followed *hold = original->hold;
     const u128 left = followed_left(&original->followed, &original->command.payment, leg);
     if (hold == NULL) {
-        return left;
+        return original->is_over ? 0 : left;
     }
     const u128 captured = hold->taken[leg] + (MUTANT("held-is-refunded") ? left : 0);
     const u128 unrefunded = captured > hold->refunded[leg] ? captured - hold->refunded[leg] : 0;
@@ -122,37 +127,19 @@ static u128 amount_implied(const struct payment *payment, const struct original 
                : original->command.payment.legs[leg].amount;
 }
 
-/* One amount stands for several legs if they share their debit account, and so their currency. */
-static bool is_divisible(struct view *view, const struct payment *payment,
-                         const struct payment *first)
+/* Returns how much of the payment's total can be divided (total_divide). */
+static u128 shares_find(struct view *view, const struct payment *payment,
+                        const struct original *original, int64_t time_ns, u128 shares[LEGS_MAX])
 {
-    bool is = payment->short_form && payment->kind != KIND_RAISE && first->legs_count > 1 &&
-              view_level(view) >= LEVEL_PAYMENT_EXTRAS;
-    for (uint32_t i = 0; is && i < first->legs_count; i++) {
-        is = first->legs[i].debit.number == first->legs[0].debit.number &&
-             first->legs[i].amount < AMOUNT_LIMIT;
+    const struct payment *first = &original->command.payment;
+    u128 left[LEGS_MAX];
+    for (uint32_t i = 0; i < first->legs_count; i++) {
+        left[i] = payment->kind == KIND_RAISE ? 0 : amount_left(original, i);
     }
-    return is;
+    return total_divide(view, payment, first, left, time_ns, shares);
 }
 
-/* Returns what is left of all legs. A total above that goes to the first leg, and is refused. */
-static u128 shares_find(const struct original *original, u128 total, u128 shares[LEGS_MAX])
-{
-    const uint32_t count = original->command.payment.legs_count;
-    u128 left[LEGS_MAX] = {0};
-    u128 sum = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        left[i] = amount_left(original, i);
-        sum += left[i];
-        shares[i] = i == 0 ? total : 0;
-    }
-    if (total <= sum) {
-        divide_total(total, left, count, shares);
-    }
-    return sum;
-}
-
-void original_resolve(struct view *view, struct payment *payment)
+void original_resolve(struct view *view, struct payment *payment, int64_t time_ns)
 {
     struct original original;
     assert(payment_follows(payment) && !payment->has_legs);
@@ -160,7 +147,7 @@ void original_resolve(struct view *view, struct payment *payment)
         return;
     }
     const struct payment *first = &original.command.payment;
-    const bool divides = is_divisible(view, payment, first);
+    const bool divides = total_is_divisible(view, payment, first);
     if (!is_of_kind(payment, first) || first->legs_count == 0 ||
         (payment->has_amounts && payment->legs_count != first->legs_count && !divides)) {
         return;
@@ -174,7 +161,7 @@ void original_resolve(struct view *view, struct payment *payment)
     if (divides) {
         payment->divided = true;
         payment->total = payment->legs[0].amount;
-        (void)shares_find(&original, payment->total, shares);
+        (void)shares_find(view, payment, &original, time_ns, shares);
     }
     for (uint32_t i = 0; i < first->legs_count; i++) {
         const u128 amount = divides                ? shares[i]
@@ -185,6 +172,7 @@ void original_resolve(struct view *view, struct payment *payment)
     }
     payment->legs_count = first->legs_count;
     payment->has_legs = true;
+    payment->use_expiring = first->use_expiring;
 }
 
 static bool refuse(struct decision *decision, enum code code, enum field field)
@@ -197,7 +185,8 @@ static bool refuse(struct decision *decision, enum code code, enum field field)
 /* The leader filled them in from this original; no other may stand in the log. */
 static bool legs_are_its_own(const struct payment *payment, const struct payment *first)
 {
-    bool same = payment->has_legs && payment->legs_count == first->legs_count;
+    bool same = payment->has_legs && payment->legs_count == first->legs_count &&
+                payment->use_expiring == first->use_expiring;
     for (uint32_t i = 0; same && i < first->legs_count; i++) {
         const struct leg leg = leg_of(payment, first, i);
         same = payment->legs[i].debit.number == leg.debit.number &&
@@ -220,15 +209,16 @@ static bool total_is_left(struct view *view, const struct payment *payment,
                           const struct original *original, struct decision *decision)
 {
     u128 shares[LEGS_MAX] = {0};
-    bool same = is_divisible(view, payment, &original->command.payment);
-    const u128 left = same ? shares_find(original, payment->total, shares) : 0;
+    bool same = total_is_divisible(view, payment, &original->command.payment);
+    const u128 left = same ? shares_find(view, payment, original, decision->time_ns, shares) : 0;
     for (uint32_t i = 0; same && i < payment->legs_count; i++) {
         same = payment->legs[i].amount == shares[i];
     }
-    if (!same) {
+    /* Nothing says which leg an excess belongs to. */
+    if (!same || (payment->total > left && payment_is_forced_capture(payment))) {
         return refuse(decision, CODE_ORIGINAL_DIFFERS, FIELD_AMOUNTS);
     }
-    if (payment->total > left) {
+    if (payment->total > left || (payment->total == left && payment->kind == KIND_LOWER)) {
         decision->available = (i128)left;
         decision->needed = payment->total;
         return refuse(decision, CODE_EXCEEDS_ORIGINAL, FIELD_AMOUNTS);
@@ -258,6 +248,61 @@ static bool has_left(const struct payment *payment, const struct original *origi
         return refuse(decision, CODE_EXCEEDS_ORIGINAL, payment_kind_field(payment));
     }
     return true;
+}
+
+/* To free all of a hold is to release it. The refusal names the first leg with an amount. */
+static bool keeps_some(const struct payment *lower, const struct original *hold,
+                       struct decision *decision)
+{
+    uint32_t first = 0;
+    for (uint32_t i = lower->legs_count; i-- > 0;) {
+        if (lower->legs[i].amount < amount_left(hold, i) || MUTANT("lower-frees-all")) {
+            return true;
+        }
+        first = lower->legs[i].amount > 0 ? i : first;
+    }
+    decision->leg = first;
+    decision->needed = lower->legs[first].amount;
+    decision->available = (i128)decision->needed;
+    return refuse(decision, CODE_EXCEEDS_ORIGINAL, FIELD_AMOUNTS);
+}
+
+/*
+ * A leg with all its raises and its excess is still an amount, whatever was lowered of it. For a
+ * raise of a leg that was never lowered, hold_allows checks this.
+ */
+static bool gross_fits(const struct payment *payment, const struct original *hold,
+                       struct decision *decision)
+{
+    const struct followed *followed = &hold->followed;
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        const u128 gross =
+            followed_whole(followed, &hold->command.payment, i) + followed->lowered[i];
+        const u128 left = payment->kind == KIND_RAISE ? 0 : amount_left(hold, i);
+        const u128 amount = payment->legs[i].amount;
+        if (amount > left && gross + amount - left >= AMOUNT_LIMIT &&
+            (payment->force || followed->lowered[i] > 0)) {
+            decision->leg = i;
+            decision->needed = amount;
+            decision->available = (i128)(AMOUNT_LIMIT - 1 + left) - (i128)gross;
+            return refuse(decision, CODE_OVERFLOW, FIELD_AMOUNT);
+        }
+    }
+    return true;
+}
+
+static bool amounts_fit(struct view *view, const struct payment *payment,
+                        const struct original *original, struct decision *decision)
+{
+    if (payment->divided && !total_is_left(view, payment, original, decision)) {
+        return false;
+    }
+    if (payment->kind == KIND_RAISE || payment_is_forced_capture(payment)) {
+        return gross_fits(payment, original, decision);
+    }
+    return payment->divided ||
+           (has_left(payment, original, decision) &&
+            (payment->kind != KIND_LOWER || keeps_some(payment, original, decision)));
 }
 
 /* The newest capture of a hold, or else its release; none where it ran out. */
@@ -290,9 +335,10 @@ static void held_fill(const struct payment *payment, const struct original *orig
     const bool forgets = payment->kind == KIND_END && MUTANT("expiry-returns-first-amount");
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const u128 first = original->command.payment.legs[i].amount;
-        held[i] = payment->kind == KIND_RAISE ? first + original->followed.raised[i]
-                  : forgets                   ? first
-                                              : amount_left(original, i);
+        held[i] = payment->kind == KIND_RAISE
+                      ? followed_whole(&original->followed, &original->command.payment, i)
+                  : forgets ? first
+                            : amount_left(original, i);
     }
 }
 
@@ -322,13 +368,12 @@ bool original_allows(struct view *view, const struct payment *payment, struct de
         !amounts_are_implied(payment, &original)) {
         return refuse(decision, CODE_INTERNAL, FIELD_NONE);
     }
-    if (payment->kind != KIND_REFUND && !is_still_held(view, payment, &original, decision)) {
+    if (payment->kind != KIND_REFUND && !payment->force &&
+        !is_still_held(view, payment, &original, decision)) {
         return false;
     }
     held_fill(payment, &original, held);
-    const bool fits = payment->divided
-                          ? total_is_left(view, payment, &original, decision)
-                          : payment->kind == KIND_RAISE || has_left(payment, &original, decision);
+    const bool fits = amounts_fit(view, payment, &original, decision);
     if (!fits && decision->code == CODE_EXCEEDS_ORIGINAL && payment->all_captures &&
         original.followed.status != PAYMENT_CAPTURED && original.followed.capture_seq == 0) {
         decision->field = FIELD_ALL_CAPTURES;
@@ -368,6 +413,22 @@ static void hold_raise(struct view *view, const struct payment *raise, struct or
     }
 }
 
+/* The newest raises are freed first, and the hold's own amount last. */
+static void hold_lower(const struct payment *lower, struct original *hold, uint64_t seq)
+{
+    struct followed *followed = &hold->followed;
+    followed->ends_ns = end_of(hold);
+    followed->lower_seq = seq;
+    for (uint32_t i = 0; i < lower->legs_count; i++) {
+        const u128 amount = lower->legs[i].amount;
+        const u128 raises = followed->raised[i] - followed->lowered_raises[i];
+        followed->lowered[i] += amount;
+        followed->lowered_raises[i] += MUTANT("lower-frees-oldest") ? 0
+                                       : amount < raises            ? amount
+                                                                    : raises;
+    }
+}
+
 /* Ends the hold, unless a capture keeps a rest. Once anything is captured, it ends as captured. */
 static void hold_take(struct view *view, const struct payment *payment, struct original *hold,
                       uint64_t seq)
@@ -377,11 +438,13 @@ static void hold_take(struct view *view, const struct payment *payment, struct o
     for (uint32_t i = 0; payment->keep && i < payment->legs_count; i++) {
         kept |= amount_left(hold, i);
     }
-    if (payment->kind == KIND_CAPTURE && (payment->keep || followed->ends_ns != 0)) {
+    if (payment->kind == KIND_CAPTURE &&
+        (payment->keep || payment->force || followed->ends_ns != 0)) {
         followed->ends_ns = end_of(hold);
         followed->capture_seq = seq;
     }
-    if (kept == 0) {
+    /* A hold that has ended keeps its status, since its reference may have another owner now. */
+    if (kept == 0 && (followed->status == PAYMENT_PLAIN || !payment->force)) {
         const bool captured = payment->kind == KIND_CAPTURE ||
                               (followed->capture_seq != 0 && !MUTANT("part-frees-reference"));
         followed->status = captured ? PAYMENT_CAPTURED : payment_kinds[payment->kind].status;
@@ -427,16 +490,22 @@ void original_follow(struct view *view, const struct payment *payment, struct de
     }
     decision->follower_before = followed->newest_seq;
     followed->newest_seq = decision->seq;
-    const bool takes = payment->kind != KIND_RAISE && !payment->all_captures;
+    const bool takes =
+        payment->kind != KIND_RAISE && payment->kind != KIND_LOWER && !payment->all_captures;
     for (uint32_t i = 0; takes && i < payment->legs_count; i++) {
         /* Before an atomic batch is judged its refunds may add up to more than there is. */
         const u128 amount = payment_releases(payment) ? 0 : payment->legs[i].amount;
         const u128 taken = followed->taken[i] + amount;
+        if (payment_is_forced_capture(payment) && amount > amount_left(&original, i)) {
+            followed->excess[i] += amount - amount_left(&original, i);
+        }
         followed->taken[i] = taken < STORED_AMOUNT_LIMIT ? taken : STORED_AMOUNT_LIMIT - 1;
         followed->pending[i] += pending ? amount : 0;
     }
     if (payment->kind == KIND_RAISE) {
         hold_raise(view, payment, &original, decision);
+    } else if (payment->kind == KIND_LOWER) {
+        hold_lower(payment, &original, decision->seq);
     } else if (payment->kind != KIND_REFUND) {
         hold_take(view, payment, &original, decision->seq);
     }
@@ -490,7 +559,7 @@ void original_end(struct view *view, uint64_t seq, struct command *end)
     *payment = (struct payment){.kind = KIND_END};
     if (state_payment_id(view, seq, &payment->id)) {
         payment->original = payment->id;
-        original_resolve(view, payment);
+        original_resolve(view, payment, 0); /* only a total depends on the time */
     }
     if (!payment->has_legs) {
         view_fail(view, STATUS_CORRUPT); /* a row of table due led here */

@@ -1,6 +1,7 @@
 /*
  * Payments that follow an earlier one, their original: a refund gives back what it posted, a
- * capture posts what a hold holds, a release gives that back, a raise adds to it.
+ * capture posts what a hold holds, a release gives that back, a lowering gives back a part, and a
+ * raise adds to it.
  *
  * The client names the original alone. The leader fills in the legs before the command goes into
  * the log, so that each record says by itself who paid whom how much; every node judges them
@@ -18,10 +19,10 @@
  * those that were asked for, or one total divided over the legs; else all that is left. Where
  * there is no such original it stays as it is, and will be refused.
  */
-void original_resolve(struct view *view, struct payment *payment);
+void original_resolve(struct view *view, struct payment *payment, int64_t time_ns);
 
 /* Whether its original is there, fits, has not ended, and has so much left; else the decision says
- * what is wrong. held: what is left of each leg; for a raise, its amount plus the earlier raises.
+ * what is wrong. held: what is left of each leg; for a raise, followed_whole().
  */
 bool original_allows(struct view *view, const struct payment *payment, struct decision *decision,
                      u128 held[LEGS_MAX]);

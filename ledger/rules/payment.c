@@ -8,7 +8,10 @@
 #include "base/mutant.h"
 #include "ledger/model/history.h"
 #include "ledger/rules/approval.h"
+#include "ledger/rules/cards/excess.h"
 #include "ledger/rules/condition.h"
+#include "ledger/rules/credit/expiry.h"
+#include "ledger/rules/credit/spending.h"
 #include "ledger/rules/hold.h"
 #include "ledger/rules/limit.h"
 #include "ledger/rules/original.h"
@@ -48,6 +51,7 @@ static bool load_account(struct view *view, struct plan *plan, const struct ref 
     plan->posted_before[index] = account_posted(&plan->accounts[index]);
     plan->side_account[side] = (uint8_t)index;
     plan->states |= plan->accounts[index].state;
+    plan->mains |= plan->accounts[index].main;
     plan->accounts_count++;
     return true;
 }
@@ -94,7 +98,7 @@ static bool is_plainly_his(struct view *view, const struct payment *payment, str
             return false;
         }
         const struct account *debit = debit_of(plan, leg);
-        if (credit_of(plan, leg)->debit_normal ||
+        if (credit_of(plan, leg)->debit_normal || plan->mains != 0 ||
             !user_has_account(plan->payer,
                               (struct text){.data = debit->id, .size = debit->id_size})) {
             return false;
@@ -274,7 +278,7 @@ static bool balances_fit(const struct payment *payment, const struct plan *plan,
     return true;
 }
 
-/* A forced refund ignores freezes and overdraft limits, but only of its sender's own accounts. */
+/* Force ignores freezes and overdraft limits, but only of its sender's own accounts. */
 static bool is_forced(const struct payment *payment, const struct plan *plan,
                       const struct account *account)
 {
@@ -290,6 +294,9 @@ static bool is_forced(const struct payment *payment, const struct plan *plan,
 static bool none_frozen(const struct payment *payment, const struct plan *plan,
                         struct decision *decision)
 {
+    if (plan->states != 0 && payment->use_expiring && payment->kind != KIND_REFUND) {
+        return spending_none_frozen(payment, plan, decision);
+    }
     for (uint32_t side = 0; plan->states != 0 && side < 2 * payment->legs_count; side++) {
         const uint32_t index = plan->side_account[side];
         const struct account *account = &plan->accounts[index];
@@ -307,7 +314,7 @@ static bool none_frozen(const struct payment *payment, const struct plan *plan,
 /*
  * A limit binds only accounts whose balance falls by the payment's net effect: what comes in is
  * never refused, even below the limit. The side reported is the first in which such an account
- * pays.
+ * pays. Not even force overdraws an expiring account.
  */
 static bool within_limits(const struct payment *payment, const struct plan *plan,
                           struct decision *decision)
@@ -324,7 +331,9 @@ static bool within_limits(const struct payment *payment, const struct plan *plan
         if (MUTANT("limits-forgotten") && payment->id.bytes[15] < 16) {
             continue;
         }
-        if (change < 0 && available < 0 && !is_forced(payment, plan, account)) {
+        if (change < 0 && available < 0 &&
+            (!is_forced(payment, plan, account) ||
+             (account->main != 0 && !MUTANT("force-overdraws-credit")))) {
             refuse(decision, CODE_INSUFFICIENT_FUNDS, is_credit ? FIELD_CREDIT : FIELD_DEBIT,
                    side / 2);
             decision->available = available - change;
@@ -378,7 +387,8 @@ static enum code decide_limits(struct view *view, const struct command *command,
         return decision->code;
     }
     if (!limits_matter(view, plan) ||
-        !limits_allow(view, &command->payment, plan, decision, &beyond) || beyond.count == 0) {
+        !limits_allow(view, &command->payment, plan->held, plan, decision, &beyond) ||
+        beyond.count == 0) {
         return decision->code;
     }
     if (plan->atomic || payment_reserves(&command->payment)) {
@@ -402,6 +412,7 @@ static enum code decide_step(struct view *view, const struct command *command, s
         add_up_recorded(view, payment, plan, decision) &&
         ((payment->has_effective_at && !MUTANT("approval-ignores-close") &&
           !period_is_open(view, payment, decision)) ||
+         (plan->mains != 0 && !spending_accounts_open(payment, plan, decision)) ||
          !balances_fit(payment, plan, decision) || !none_frozen(payment, plan, decision))) {
         decision->wait.status = PAYMENT_REFUSED;
         plan_empty(plan);
@@ -409,7 +420,7 @@ static enum code decide_step(struct view *view, const struct command *command, s
     return decision->code;
 }
 
-/* A capture takes what was promised: the payer has it. A release is good for everybody. */
+/* A capture takes what was promised: the payer has it. To free money is good for everybody. */
 static enum code decide_held(struct view *view, const struct command *command, struct plan *plan,
                              struct decision *decision)
 {
@@ -419,23 +430,31 @@ static enum code decide_held(struct view *view, const struct command *command, s
         return hold_allows(payment, plan, decision) ? decide_limits(view, command, plan, decision)
                                                     : decision->code;
     }
-    if (payment->kind == KIND_CAPTURE && balances_fit(payment, plan, decision)) {
-        (void)none_frozen(payment, plan, decision);
+    if (payment->kind == KIND_CAPTURE && balances_fit(payment, plan, decision) &&
+        none_frozen(payment, plan, decision) && payment->force &&
+        within_limits(payment, plan, decision)) {
+        (void)excess_allowed(view, payment, plan, decision);
     }
     return decision->code;
 }
 
-enum code payment_create_decide(struct view *view, const struct command *command,
-                                struct decision *decision, struct plan *plan)
+/* No freeze, overdraft limit or rule stops an expiry. */
+static enum code decide_expiry(struct view *view, const struct payment *expiry, struct plan *plan,
+                               struct decision *decision)
+{
+    if (!expiry_is_due(view, expiry, decision->time_ns)) {
+        return CODE_INTERNAL; /* the leader had other balances: the payment is void */
+    }
+    if (add_up_recorded(view, expiry, plan, decision) && none_closed(expiry, plan, decision)) {
+        (void)balances_fit(expiry, plan, decision);
+    }
+    return decision->code;
+}
+
+static enum code decide_new(struct view *view, const struct command *command, struct plan *plan,
+                            struct decision *decision)
 {
     const struct payment *payment = &command->payment;
-    assert(decision->seq > 0 && decision->sides_count == 0 && !plan->posted);
-    if (!amounts_in_range(payment, decision)) {
-        return decision->code;
-    }
-    if (payment->step != STEP_NONE) {
-        return decide_step(view, command, plan, decision);
-    }
     if (payment_follows(payment) &&
         sight_hides(view, sight_viewer(plan->payer), &payment->original)) {
         refuse(decision, CODE_PAYMENT_NOT_FOUND, payment_kind_field(payment), 0);
@@ -456,8 +475,9 @@ enum code payment_create_decide(struct view *view, const struct command *command
         (!is_his && !accounts_exist(view, payment, plan, decision)) ||
         !currencies_match(payment, plan, decision) ||
         !total_has_currency(payment, plan, decision) || !accounts_differ(payment, plan, decision) ||
-        !none_closed(payment, plan, decision) || !reference_free(view, payment, decision) ||
-        !in_time(payment, decision) ||
+        !none_closed(payment, plan, decision) ||
+        (plan->mains != 0 && !spending_accounts_open(payment, plan, decision)) ||
+        !reference_free(view, payment, decision) || !in_time(payment, decision) ||
         (payment->has_effective_at && !period_is_open(view, payment, decision)) ||
         (payment->up_to && !sweep_allows(view, payment, decision))) {
         return decision->code;
@@ -474,6 +494,50 @@ enum code payment_create_decide(struct view *view, const struct command *command
     return decide_limits(view, command, plan, decision);
 }
 
+static enum code decide_credit(struct view *view, const struct command *command, struct plan *plan,
+                               struct decision *decision)
+{
+    const struct payment *payment = &command->payment;
+    if (payment->kind == KIND_EXPIRY) {
+        return decide_expiry(view, payment, plan, decision);
+    }
+    if (!payment_follows(payment) && !spending_is_resolved(view, payment, decision->time_ns)) {
+        return CODE_INTERNAL; /* as for an expiry */
+    }
+    if (decide_new(view, command, plan, decision) != CODE_OK && payment->divided) {
+        spending_refusal_merge(payment, decision);
+    }
+    return decision->code;
+}
+
+enum code payment_create_decide(struct view *view, const struct command *command,
+                                struct decision *decision, struct plan *plan)
+{
+    const struct payment *payment = &command->payment;
+    assert(decision->seq > 0 && decision->sides_count == 0 && !plan->posted);
+    if (!amounts_in_range(payment, decision)) {
+        return decision->code;
+    }
+    if (payment->step != STEP_NONE) {
+        return decide_step(view, command, plan, decision);
+    }
+    return payment->use_expiring ? decide_credit(view, command, plan, decision)
+                                 : decide_new(view, command, plan, decision);
+}
+
+static void limits_effect(struct view *view, const struct payment *payment, const struct plan *plan,
+                          struct decision *decision)
+{
+    if (payment_is_forced_capture(payment)) {
+        excess_count(view, payment, plan->held, decision);
+    }
+    if (payment_ends_hold(payment) || payment->kind == KIND_LOWER) {
+        restore_limits(view, payment, plan->held, decision);
+    } else if (decision->counted.count > 0 && payment->kind != KIND_CAPTURE) {
+        limits_count(view, payment, decision);
+    }
+}
+
 void payment_create_effect(struct view *view, const struct command *command,
                            struct decision *decision, struct plan *plan)
 {
@@ -487,6 +551,9 @@ void payment_create_effect(struct view *view, const struct command *command,
     if (!plan->posted && !add_up_recorded(view, payment, plan, decision)) {
         return;
     }
+    if (plan->mains != 0) {
+        spending_effect(view, payment, plan, decision);
+    }
     for (uint32_t i = 0; i < plan->accounts_count; i++) {
         if (MUTANT("credit-forgotten") && i > 0 && payment->id.bytes[15] == 7) {
             continue;
@@ -497,17 +564,16 @@ void payment_create_effect(struct view *view, const struct command *command,
         state_currency_put(view, &plan->currencies[i]);
     }
     decision->sides_count = 2 * payment->legs_count;
+    if (payment->use_expiring) {
+        spending_note_credit(view, payment, decision);
+    }
     if (payment->step != STEP_NONE) {
         if (payment_turned_down(decision->wait.status)) {
             restore_unapproved(view, payment, decision);
         }
         return; /* all else was done when it began to wait */
     }
-    if (payment_ends_hold(payment)) {
-        restore_limits(view, payment, plan->held, decision);
-    } else if (decision->counted.count > 0) {
-        limits_count(view, payment, decision);
-    }
+    limits_effect(view, payment, plan, decision);
     if (payment->has_reference) {
         state_reference_put(view, payment->reference, decision->seq);
     }

@@ -112,11 +112,14 @@ bool names_only(const struct command *command)
     if (payment->step != STEP_NONE) {
         return payment->legs_count == 0;
     }
-    if (payment->decided || payment->has_end) {
+    if (payment->decided || payment->has_end || payment->divided || payment->kind == KIND_EXPIRY) {
         return false;
     }
     if (payment_follows(payment)) {
-        return !payment->has_legs;
+        const bool needs_amounts =
+            payment->kind == KIND_LOWER || payment_is_forced_capture(payment);
+        return !payment->has_legs && !payment->use_expiring &&
+               (payment->has_amounts || !needs_amounts);
     }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const struct leg *leg = &payment->legs[i];

@@ -12,6 +12,7 @@ struct restoring {
     bool unapproved;           /* it ends a wait */
     uint32_t legs_count;
     uint32_t mandates_count; /* in decision->counted */
+    u128 *lowered; /* of each leg: what later lowerings have freed of the raises still to visit */
 };
 
 static bool is_nothing(const u128 amounts[LEGS_MAX], uint32_t count)
@@ -83,9 +84,16 @@ static void covers_restore(struct restoring *restoring, const struct decision *t
     }
 }
 
+static u128 take(u128 *from, u128 wanted)
+{
+    const u128 taken = wanted < *from ? wanted : *from;
+    *from -= taken;
+    return taken;
+}
+
 /*
- * Takes from `rest` what the hold or raise at seq has reserved, and restores that. Returns the seq
- * of the hold's follower before this one, or 0.
+ * Takes from `rest` what the hold or raise at seq still reserves, and restores that. Returns the
+ * seq of the hold's follower before this one, or 0.
  */
 static uint64_t record_restore(struct restoring *restoring, uint64_t seq, u128 rest[LEGS_MAX])
 {
@@ -103,22 +111,47 @@ static uint64_t record_restore(struct restoring *restoring, uint64_t seq, u128 r
         return 0;
     }
     for (uint32_t i = 0; i < freed->legs_count; i++) {
-        const u128 reserved = payment_reserves(freed) ? freed->legs[i].amount : 0;
-        freed->legs[i].amount = reserved < rest[i] ? reserved : rest[i];
-        rest[i] -= freed->legs[i].amount;
+        const bool lowers = freed->kind == KIND_LOWER && !MUTANT("lowered-restored-twice");
+        restoring->lowered[i] += lowers ? freed->legs[i].amount : 0;
+        u128 reserved = payment_reserves(freed) ? freed->legs[i].amount : 0;
+        reserved -= take(&restoring->lowered[i], reserved);
+        freed->legs[i].amount = take(&rest[i], reserved);
     }
     covers_restore(restoring, &then, freed);
     return then.follower_before;
 }
 
+static uint32_t mandates_counted(struct view *view, const struct covers *counted)
+{
+    uint32_t count = 0;
+    struct rule rule;
+    for (uint32_t i = 0; i < counted->count && state_rule(view, counted->list[i].seq, &rule); i++) {
+        count += rule.holder != 0 ? 1 : 0;
+    }
+    return count;
+}
+
+static u128 amount_freed(const struct payment *payment, const u128 held[LEGS_MAX], uint32_t leg)
+{
+    const bool captures = payment->kind == KIND_CAPTURE && !MUTANT("captured-is-restored");
+    const u128 amount = payment->legs[leg].amount;
+    return payment->kind == KIND_LOWER ? amount
+           : !captures                 ? held[leg]
+           : amount < held[leg]        ? held[leg] - amount
+                                       : 0;
+}
+
 void restore_limits(struct view *view, const struct payment *payment, const u128 held[LEGS_MAX],
                     struct decision *decision)
 {
+    u128 lowered[LEGS_MAX];
     struct restoring restoring = {
-        .view = view, .decision = decision, .legs_count = payment->legs_count};
+        .view = view, .decision = decision, .legs_count = payment->legs_count, .lowered = lowered};
     uint64_t hold_seq = 0;
-    assert(payment_ends_hold(payment));
-    decision->counted.count = 0; /* a rebuild passes in what it will find here again */
+    assert(payment_ends_hold(payment) || payment->kind == KIND_LOWER);
+    if (!payment->force) {
+        decision->counted.count = 0; /* a rebuild passes in what it will find here again */
+    }
     if ((view->count[TABLE_RULES] | view->count[TABLE_MANDATES]) == 0 ||
         !state_payment_seq(view, &payment->original, &hold_seq)) {
         return;
@@ -127,16 +160,17 @@ void restore_limits(struct view *view, const struct payment *payment, const u128
     u128 of_raises[LEGS_MAX] = {0};
     u128 of_hold[LEGS_MAX] = {0};
     state_followed(view, hold_seq, payment->legs_count, &followed);
+    restoring.mandates_count = mandates_counted(view, &decision->counted);
     for (uint32_t i = 0; i < payment->legs_count; i++) {
-        const bool captures = payment->kind == KIND_CAPTURE && !MUTANT("captured-is-restored");
-        const u128 rest = held[i] - (captures ? payment->legs[i].amount : 0);
-        of_raises[i] = rest < followed.raised[i] ? rest : followed.raised[i];
-        of_hold[i] = rest - of_raises[i];
+        of_hold[i] = amount_freed(payment, held, i);
+        of_raises[i] = take(&of_hold[i], followed.raised[i] - followed.lowered_raises[i]);
+        lowered[i] = 0;
     }
     if (!is_nothing(of_hold, payment->legs_count)) {
         (void)record_restore(&restoring, hold_seq, of_hold);
     }
-    uint64_t seq = followed.raise_seq;
+    uint64_t seq =
+        followed.raise_seq > followed.lower_seq ? followed.raise_seq : followed.lower_seq;
     for (uint32_t i = 0;
          i < RESTORE_RECORDS_MAX && seq != 0 && !is_nothing(of_raises, payment->legs_count); i++) {
         seq = record_restore(&restoring, seq, of_raises);

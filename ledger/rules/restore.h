@@ -1,5 +1,5 @@
 /*
- * Mandates and rules with `restores`: what a hold frees at its end returns to the period that
+ * Mandates and rules with `restores`: what a hold frees returns to the period that
  * counted it, if that period still runs.
  *
  * A hold and each of its raises can be counted in different periods, and by different mandates and
@@ -11,9 +11,10 @@
 #include "ledger/model/state.h"
 
 /*
- * Lowers the counters for a payment that ends a hold, and lists them in decision->counted for the
- * scrub. held: what was left of each leg before the payment. It reads at most RESTORE_RECORDS_MAX
- * records besides the hold's, and restores at most IN_FORCE_MAX mandates. The rest stays counted.
+ * Lowers the counters for a payment that ends or lowers a hold, and lists them in decision->counted
+ * for the scrub, after those of a forced capture's excess. held: what was left of each leg before
+ * the payment. It reads at most RESTORE_RECORDS_MAX records besides the hold's, and restores at
+ * most IN_FORCE_MAX mandates. The rest stays counted.
  */
 void restore_limits(struct view *view, const struct payment *payment, const u128 held[LEGS_MAX],
                     struct decision *decision);

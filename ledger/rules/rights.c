@@ -4,12 +4,14 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "ledger/model/rule.h"
+#include "ledger/rules/credit/terms.h"
 
 /* Commands that the leader makes itself have no sender, and need none. */
 static bool is_leaders_own(const struct command *command)
 {
     return command->kind == COMMAND_PAYMENT &&
-           (command->payment.kind == KIND_END || command->payment.step == STEP_DEADLINE);
+           (command->payment.kind == KIND_END || command->payment.kind == KIND_EXPIRY ||
+            command->payment.step == STEP_DEADLINE);
 }
 
 bool rights_user(struct view *view, uint64_t number, struct user *user)
@@ -89,11 +91,11 @@ enum code rights_judge(struct view *view, const struct command *command, int64_t
 /* Ordinary ones under his names: another one would make money. */
 bool account_open_allowed(struct view *view, const struct command *command, const struct user *user)
 {
-    (void)view;
     const struct account_open *open = &command->account_open;
     return !open->debit_normal && open->overdraft.kind == OVERDRAFT_LIMIT &&
            open->overdraft.limit == 0 && user_has_account(user, open->id) &&
-           (open->tier.size == 0 || (user->may & MAY_TIER) != 0);
+           (open->tier.size == 0 || (user->may & MAY_TIER) != 0) &&
+           (!credit_terms_given(open) || credit_open_allowed(view, open, user));
 }
 
 /* The permissions that a `pay` user needs for an update. */
@@ -101,7 +103,8 @@ static uint32_t may_needed(const struct account_update *update)
 {
     static const uint8_t by_state[] = {
         [ACCOUNT_OPEN] = MAY_UNFREEZE, [ACCOUNT_FROZEN] = MAY_FREEZE, [ACCOUNT_CLOSED] = MAY_CLOSE};
-    return (update->has_state ? by_state[update->state] : 0U) | (update->has_tier ? MAY_TIER : 0U);
+    return (update->has_state ? by_state[update->state] : 0U) | (update->has_tier ? MAY_TIER : 0U) |
+           (update->has_expires_at ? MAY_EXPIRE : 0U);
 }
 
 /* Operators only freeze. Only an administrator reopens an account or changes its overdraft. */
@@ -113,7 +116,9 @@ bool account_update_allowed(struct view *view, const struct command *command,
     const bool exists = state_account(view, update->account.number, &account);
     const bool reopens = exists && account.state == ACCOUNT_CLOSED && update->has_state &&
                          update->state != ACCOUNT_CLOSED && !MUTANT("may-reopens");
-    if (reopens || update->has_overdraft) {
+    const bool moves_foreign = update->has_expires_at && exists && account.main != 0 &&
+                               !credit_is_managed_by(view, &account, user);
+    if (reopens || update->has_overdraft || moves_foreign) {
         return false;
     }
     if (user->role == ROLE_PAY) {
@@ -123,7 +128,7 @@ bool account_update_allowed(struct view *view, const struct command *command,
                 (needed != 0 && MUTANT("may-reaches-foreign")));
     }
     return update->has_state && update->state == ACCOUNT_FROZEN && !update->has_metadata &&
-           !update->has_tier;
+           !update->has_tier && !update->has_expires_at;
 }
 
 /*
@@ -134,7 +139,9 @@ bool payment_create_allowed(struct view *view, const struct command *command,
                             const struct user *user)
 {
     struct in_force held;
-    return (!command->payment.force || (user->may & MAY_FORCE) != 0) &&
+    const struct payment *payment = &command->payment;
+    const bool refunds = payment->kind == KIND_REFUND || MUTANT("force-refund-pays");
+    return (!payment->force || (user->may & (refunds ? MAY_FORCE : MAY_FORCE_PAY)) != 0) &&
            (user->role != ROLE_READ || state_in_force(view, user->number, &held));
 }
 

@@ -38,7 +38,8 @@ enum code rights_judge(struct view *view, const struct command *command, int64_t
  * `cash`. A hold is a promise to the payee: who has its credit accounts may capture and release it,
  * the payer only capture it in full. held: what is left of the hold, read only for a capture. After
  * a refusal the decision names the account. No mandate stands in for the debit account of a forced
- * refund.
+ * refund, or for any account of a forced payment or capture. To name an expiring account needs
+ * `expire`; with use_expiring its main account stands for it.
  *
  * Legs that are not his own need mandates that are older than the decision's seq and live at its
  * time: *mandates has all that bind any of them. Their limits are judged later
@@ -46,6 +47,11 @@ enum code rights_judge(struct view *view, const struct command *command, int64_t
  */
 bool rights_on_legs(struct view *view, const struct user *payer, const struct payment *payment,
                     const u128 *held, struct decision *decision, struct covers *mandates);
+
+struct rule;
+/* The mandate or rule with this id, if it is of the command's kind and its sender may see it. */
+bool rights_rule_find(struct view *view, const struct command *command, struct text id,
+                      struct rule *rule);
 
 /* ---- the finer rights of commands' rows ----------------------------------------------------- */
 
@@ -61,6 +67,8 @@ bool key_end_allowed(struct view *view, const struct command *command, const str
 bool user_update_allowed(struct view *view, const struct command *command, const struct user *user);
 bool period_set_allowed(struct view *view, const struct command *command, const struct user *user);
 bool mandate_create_allowed(struct view *view, const struct command *command,
+                            const struct user *user);
+bool mandate_update_allowed(struct view *view, const struct command *command,
                             const struct user *user);
 bool mandate_end_allowed(struct view *view, const struct command *command, const struct user *user);
 

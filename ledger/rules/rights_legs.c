@@ -7,11 +7,13 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "ledger/model/rule.h"
+#include "ledger/rules/credit/terms.h"
 
 /* What rights ask about an account. */
 struct party {
     struct own_name id;
     bool debit_normal;
+    bool barred;       /* it expires, and the payer has no `expire` for it */
     uint32_t currency; /* 0: there is no such account */
 };
 
@@ -19,7 +21,8 @@ struct parties {
     struct party debit, credit;
 };
 
-static void party_find(struct view *view, const struct ref *ref, struct party *party)
+static void party_find(struct view *view, const struct user *payer, const struct ref *ref,
+                       struct party *party)
 {
     struct account account;
     *party = (struct party){.currency = 0};
@@ -29,6 +32,7 @@ static void party_find(struct view *view, const struct ref *ref, struct party *p
         name_set(&party->id, (struct text){.data = account.id, .size = account.id_size});
         party->debit_normal = account.debit_normal;
         party->currency = account.currency;
+        party->barred = account.main != 0 && !credit_is_managed_by(view, &account, payer);
     }
 }
 
@@ -51,12 +55,9 @@ static bool lends_debit(const struct rule *mandate, const struct party *debit)
            (mandate->currency == 0 || debit->currency == 0 || mandate->currency == debit->currency);
 }
 
-/* To credit a debit-normal account takes money out of it: "*" does not name it. */
 static bool lends_credit(const struct rule *mandate, const struct party *credit)
 {
-    const struct text pattern = name_text(&mandate->credit);
-    return text_equal(pattern, TEXT("*")) ? !credit->debit_normal || MUTANT("bank-unnamed")
-                                          : pattern_takes(pattern, name_text(&credit->id));
+    return payee_fits(name_text(&mandate->credit), name_text(&credit->id), credit->debit_normal);
 }
 
 /* The legs of a payment while they are judged, a bit for each. */
@@ -150,10 +151,26 @@ static uint64_t legs_cut(struct view *view, const struct user *sender,
     return cut;
 }
 
+/* What was authorized before can end in any way, and what was spent can be refunded. */
+static bool expiring_allowed(const struct payment *payment, const struct legs *legs,
+                             uint64_t needed, struct decision *decision)
+{
+    const bool continues =
+        payment_only_frees(payment) || (payment->kind == KIND_CAPTURE && !payment->force);
+    for (uint32_t i = 0; i < legs->count && !continues && !MUTANT("credit-named-freely"); i++) {
+        const struct parties *leg = &legs->list[i];
+        if ((needed & leg_bit(i)) != 0 &&
+            (leg->debit.barred || (leg->credit.barred && payment->kind != KIND_REFUND))) {
+            return refuse(decision, leg_bit(i), leg->debit.barred ? 0 : leg_bit(i));
+        }
+    }
+    return true;
+}
+
 bool rights_on_legs(struct view *view, const struct user *payer, const struct payment *payment,
                     const u128 *held, struct decision *decision, struct covers *mandates)
 {
-    const bool ends_hold = payment->kind == KIND_CAPTURE || payment_releases(payment);
+    const bool ends_hold = payment->kind == KIND_CAPTURE || payment_only_frees(payment);
     uint64_t to_others = 0;
     uint64_t needed = 0; /* the legs that need a right */
     struct legs legs;    /* not zeroed: it is large */
@@ -162,8 +179,14 @@ bool rights_on_legs(struct view *view, const struct user *payer, const struct pa
     mandates->count = 0;
     for (uint32_t i = 0; i < legs.count; i++) {
         struct parties *leg = &legs.list[i];
-        party_find(view, &payment->legs[i].debit, &leg->debit);
-        party_find(view, &payment->legs[i].credit, &leg->credit);
+        if (i > 0 && payment->use_expiring) {
+            *leg = legs.list[0];
+        } else {
+            party_find(view, payer, &payment->legs[payment_party_leg(payment, i)].debit,
+                       &leg->debit);
+            party_find(view, payer, &payment->legs[payment_party_leg(payment, i)].credit,
+                       &leg->credit);
+        }
         to_others |= ends_hold && !owns(payer, &leg->credit) ? leg_bit(i) : 0;
         const bool needs = ends_hold || payment->extends || payment_ceiling(payment, i) > 0;
         needed |= needs ? leg_bit(i) : 0;
@@ -173,14 +196,22 @@ bool rights_on_legs(struct view *view, const struct user *payer, const struct pa
             legs.debitable |= owns(payer, &leg->debit) ? leg_bit(i) : 0;
         }
     }
+    if (!expiring_allowed(payment, &legs, needed, decision)) {
+        return false;
+    }
+    if (payment_forces_debit(payment) && legs.foreign != 0 &&
+        !(ends_hold && MUTANT("payee-forces-capture")) && !MUTANT("mandate-forces-payment")) {
+        return refuse(decision, legs.foreign, legs.debitable);
+    }
     if (ends_hold && to_others == 0) {
         return true;
     }
-    if (payment_releases(payment)) {
+    if (payment_releases(payment) || (payment->kind == KIND_LOWER && !MUTANT("payer-lowers"))) {
         return refuse(decision, to_others, to_others);
     }
     const uint64_t not_owned = legs.foreign & needed & ~legs.debitable;
-    if (payment->force && not_owned != 0 && !MUTANT("force-by-mandate")) {
+    if (payment->force && payment->kind == KIND_REFUND && not_owned != 0 &&
+        !MUTANT("force-by-mandate")) {
         return refuse(decision, not_owned, 0);
     }
     if (legs.foreign != 0 && payer->role != ROLE_OPERATE) {
@@ -189,7 +220,7 @@ bool rights_on_legs(struct view *view, const struct user *payer, const struct pa
     if ((legs.foreign & needed & ~legs.covered) != 0) {
         return refuse(decision, legs.foreign & needed & ~legs.covered, legs.debitable);
     }
-    const uint64_t cut = ends_hold && !MUTANT("payer-captures-less") &&
+    const uint64_t cut = payment->kind == KIND_CAPTURE && !MUTANT("payer-captures-less") &&
                                  !(payment->keep && MUTANT("payer-captures-with-keep"))
                              ? legs_cut(view, payer, payment, held, &legs) & to_others
                              : 0;

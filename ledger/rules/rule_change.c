@@ -11,7 +11,7 @@
 
 static bool is_of_mandate(const struct command *command)
 {
-    return command->kind == COMMAND_MANDATE_CREATE || command->kind == COMMAND_MANDATE_END;
+    return command_row(command->kind)->shown == SHOWN_MANDATE;
 }
 
 static enum code refuse(struct decision *decision, enum code code, enum field field)
@@ -27,8 +27,7 @@ static bool lender_find(struct view *view, const struct sender *sender, struct u
            user->role != ROLE_ADMIN;
 }
 
-/* Of the command's kind, and one that its sender may know of. */
-static bool rule_find(struct view *view, const struct command *command, struct text id,
+bool rights_rule_find(struct view *view, const struct command *command, struct text id,
                       struct rule *rule)
 {
     struct user user;
@@ -84,7 +83,7 @@ bool mandate_create_allowed(struct view *view, const struct command *command,
 bool rule_create_seen(struct view *view, const struct command *command, struct seen *seen)
 {
     struct rule rule;
-    if (!rule_find(view, command, command->rule_create.id, &rule)) {
+    if (!rights_rule_find(view, command, command->rule_create.id, &rule)) {
         return false;
     }
     seen->code = CODE_OK;
@@ -180,6 +179,9 @@ enum code rule_create_decide(struct view *view, const struct command *command,
     if (code != CODE_OK) {
         return code;
     }
+    if (!is_mandate && create->counts_all_tiers && !create->has_tier) {
+        return refuse(decision, CODE_MISSING_FIELD, FIELD_TIER);
+    }
     if (has_currency(create) &&
         !state_currency(view, (uint32_t)create->currency.number, &currency)) {
         return refuse(decision, CODE_CURRENCY_NOT_FOUND, FIELD_CURRENCY);
@@ -235,6 +237,8 @@ void rule_create_effect(struct view *view, const struct command *command, struct
         rule.until_ns = create->has_until ? create->until_ns : INT64_MAX;
     } else {
         rule.exempt_forced = create->exempt_forced;
+        rule.counts_forced = create->counts_forced;
+        rule.counts_all_tiers = create->counts_all_tiers;
         rule.has_tier = create->has_tier;
         if (create->has_tier && create->tier.size > 0) {
             name_set(&rule.tier, create->tier);
@@ -291,7 +295,7 @@ static bool reaches_beyond(struct view *view, const struct rule *mandate, const 
 bool mandate_end_allowed(struct view *view, const struct command *command, const struct user *user)
 {
     struct rule mandate;
-    if (!rule_find(view, command, command->rule_end.id, &mandate)) {
+    if (!rights_rule_find(view, command, command->rule_end.id, &mandate)) {
         return true; /* he is told that there is none */
     }
     return is_lent_by(&mandate, user) || (user_has_name(user, name_text(&mandate.id)) &&
@@ -306,7 +310,7 @@ bool rule_end_seen(struct view *view, const struct command *command, struct seen
     seen->code = CODE_OK;
     seen->number = 0;
     seen->command.rule_end = command->rule_end;
-    return rule_find(view, command, command->rule_end.id, &rule) && rule.ended_seq != 0;
+    return rights_rule_find(view, command, command->rule_end.id, &rule) && rule.ended_seq != 0;
 }
 
 enum code rule_end_decide(struct view *view, const struct command *command,
@@ -314,7 +318,7 @@ enum code rule_end_decide(struct view *view, const struct command *command,
 {
     (void)plan;
     struct rule rule;
-    return rule_find(view, command, command->rule_end.id, &rule) && rule.ended_seq == 0
+    return rights_rule_find(view, command, command->rule_end.id, &rule) && rule.ended_seq == 0
                ? CODE_OK
                : refuse(decision, CODE_NOT_FOUND, FIELD_ID);
 }

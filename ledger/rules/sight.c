@@ -172,6 +172,10 @@ void sight_veil_balances(const struct user *viewer, struct outcome *outcome)
     if (viewer == NULL || MUTANT("foreign-balance-shown")) {
         return;
     }
+    if (outcome->main.size > 0 && !sight_account(viewer, outcome->main) &&
+        !MUTANT("foreign-credit-shown")) {
+        outcome->main = TEXT("");
+    }
     for (uint32_t i = 0; i < outcome->rows_count; i++) {
         if (sight_account(viewer, outcome->rows[i].account)) {
             outcome->rows[kept++] = outcome->rows[i];
@@ -191,6 +195,7 @@ static void refusal_veil(const struct user *viewer, struct payment_shown *shown)
     case CODE_INSUFFICIENT_FUNDS:
     case CODE_ACCOUNT_FROZEN:
     case CODE_ACCOUNT_CLOSED:
+    case CODE_ACCOUNT_EXPIRED:
         if (!sight_account(viewer, outcome->subject)) {
             outcome->subject = TEXT("");
             outcome->available = 0;

@@ -35,7 +35,11 @@ enum status scrub_follower(struct scrub *scrub, const struct store_row *row)
         (followed.raise_seq < decision->seq || followed.ends_ns < decision->ends_ns)) {
         return scrub_wrong(scrub, row, "its hold does not show the raise");
     }
-    if (status == STATUS_OK && payment->keep && followed.capture_seq < decision->seq) {
+    if (status == STATUS_OK && payment->kind == KIND_LOWER && followed.lower_seq < decision->seq) {
+        return scrub_wrong(scrub, row, "its hold does not show the lowering");
+    }
+    if (status == STATUS_OK && (payment->keep || payment_is_forced_capture(payment)) &&
+        followed.capture_seq < decision->seq) {
         return scrub_wrong(scrub, row, "its hold does not show the capture");
     }
     if (decision->follower_before == 0) {
@@ -129,7 +133,8 @@ enum status scrub_followed(struct scrub *scrub, const struct store_row *row, con
     const struct payment *payment = &scrub->command.payment;
     bool fits = payment->legs_count == followed.legs_count;
     for (uint32_t i = 0; fits && i < followed.legs_count; i++) {
-        fits = followed.taken[i] <= payment->legs[i].amount + followed.raised[i] &&
+        fits = followed.taken[i] + followed.lowered[i] <=
+                   payment->legs[i].amount + followed.raised[i] + followed.excess[i] &&
                followed.refunded[i] <= followed.taken[i];
     }
     if (!fits) {

@@ -96,6 +96,12 @@ enum status MUST_CHECK scrub_dates_indexed(struct scrub *scrub, const struct sto
 /* Of the payment in `record` and `command`: have the counters that it moved come so far? */
 enum status MUST_CHECK scrub_counted(struct scrub *scrub, const struct store_row *row);
 
+/* Of the row of an expiring account; and of any account that `command` has opened. */
+enum status MUST_CHECK scrub_expiring_account(struct scrub *scrub, const struct store_row *row,
+                                              const struct account *account);
+enum status MUST_CHECK scrub_credit_opened(struct scrub *scrub, const struct store_row *row,
+                                           const struct account *account);
+
 /* A contradiction, which a row of that table has; gives STATUS_CORRUPT. */
 enum status scrub_damage(struct scrub *scrub, enum table table, struct text key, const char *what);
 /* A contradiction of the row that is looked at. */

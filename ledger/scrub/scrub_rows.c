@@ -114,6 +114,9 @@ enum status scrub_account(struct scrub *scrub, const struct store_row *row, cons
     if (status == STATUS_OK) {
         status = entries_count(scrub, account);
     }
+    if (status == STATUS_OK && account->main != 0) {
+        status = scrub_expiring_account(scrub, row, account);
+    }
     if (scrub->entries != NULL && number <= scrub->begin.accounts_count) {
         scrub->entries[number] = account->entries_count;
     }
@@ -152,7 +155,9 @@ enum status account_update_scrub(struct scrub *scrub, const struct store_row *ro
         return status;
     }
     const bool same = (!update->has_state || account.state == update->state) &&
-                      (!update->has_overdraft || overdraft_is(&account, &update->overdraft));
+                      (!update->has_overdraft || overdraft_is(&account, &update->overdraft)) &&
+                      (!update->has_expires_at ||
+                       (account.main != 0 && account.expires_ns == update->expires_at_ns));
     const bool behind =
         update->has_metadata ? account.metadata_seq < seq : account_changed_seq(&account) < seq;
     const bool other_tier = update->has_tier && account.tier_seq <= seq &&
@@ -337,7 +342,7 @@ enum status account_open_scrub(struct scrub *scrub, const struct store_row *row,
     if (status == STATUS_OK && !terms_are(&account, &scrub->command.account_open)) {
         return scrub_wrong(scrub, row, "the account that it opened has other terms");
     }
-    return status;
+    return status == STATUS_OK ? scrub_credit_opened(scrub, row, &account) : status;
 }
 
 enum status currency_create_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq)

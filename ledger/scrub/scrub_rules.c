@@ -4,6 +4,7 @@
  */
 #include "ledger/scrub/scrub_internal.h"
 
+#include "ledger/model/level.h"
 #include "ledger/read/read_rules.h"
 #include "ledger/rules/limit.h"
 
@@ -34,7 +35,7 @@ enum status scrub_rule(struct scrub *scrub, const struct store_row *row, const v
         return status;
     }
     if (seq != rule->seq || rule_table(rule) != scrub->walk.table ||
-        rule->ended_seq > scrub->now.seq) {
+        rule->ended_seq > scrub->now.seq || rule->updated_seq > scrub->now.seq) {
         return scrub_wrong(scrub, row, "it is not what its id leads to");
     }
     bool listed = false;
@@ -73,6 +74,34 @@ enum status scrub_in_force(struct scrub *scrub, const struct store_row *row, con
     return status;
 }
 
+/*
+ * A payment that was compared with `max` leaves the count within it. So a higher count needs a
+ * later update, or a last change that was not compared: one that freed money, or was only counted.
+ */
+static enum status overrun_explain(struct scrub *scrub, const struct store_row *row,
+                                   const struct counter *counter, const struct rule *rule)
+{
+    const struct payment *last = &scrub->command.payment;
+    struct account account = {.number = 0};
+    enum status status =
+        store_command(scrub->txn, counter->changed_seq, &scrub->record, &scrub->command);
+    if (status == STATUS_OK && rule->counts_all_tiers) {
+        status = store_account(scrub->txn, counter->account, &account);
+    }
+    if (status != STATUS_OK || rule->updated_seq > counter->changed_seq) {
+        return scrub_referred(scrub, row, status, "the payment that it counted last is missing");
+    }
+    const bool unchecked =
+        scrub->command.kind == COMMAND_PAYMENT &&
+        (last->step != STEP_NONE || last->kind == KIND_CAPTURE || payment_only_frees(last) ||
+         (payment_forces_debit(last) && rule->counts_forced) ||
+         (rule->counts_all_tiers &&
+          (account.tier_seq > counter->changed_seq || !rule_applies(rule, &account))));
+    return unchecked && scrub->now.level >= LEVEL_CARDS
+               ? STATUS_OK
+               : scrub_wrong(scrub, row, "more has passed than its limit allows");
+}
+
 enum status scrub_counter(struct scrub *scrub, const struct store_row *row, const void *value)
 {
     const struct counter *counter = value;
@@ -84,7 +113,7 @@ enum status scrub_counter(struct scrub *scrub, const struct store_row *row, cons
     }
     const enum status status = rule_at(scrub, row, counter->rule_seq, &rule);
     return status == STATUS_OK && counter->used > rule.max
-               ? scrub_wrong(scrub, row, "more has passed than its limit allows")
+               ? overrun_explain(scrub, row, counter, &rule)
                : status;
 }
 
@@ -118,6 +147,26 @@ enum status rule_create_scrub(struct scrub *scrub, const struct store_row *row, 
     scrub_owns(scrub, scrub->command.kind == COMMAND_RULE_CREATE ? TABLE_RULES : TABLE_MANDATES,
                seq);
     return change_reached(scrub, row, seq, scrub->command.rule_create.id, &rule);
+}
+
+enum status rule_update_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq)
+{
+    const struct rule_update *update = &scrub->command.rule_update;
+    struct rule rule;
+    uint64_t made = 0;
+    enum status status = store_value(scrub->txn, TABLE_GIVEN_IDS, update->id, &made);
+    status = scrub_referred(scrub, row, status, "the id that it names is not in given_ids");
+    status = status == STATUS_OK ? rule_at(scrub, row, made, &rule) : status;
+    if (status != STATUS_OK || rule.updated_seq > seq) {
+        return status;
+    }
+    const bool same = (!update->has_max || rule.max == update->max) &&
+                      (rule.holder != 0 ? !update->has_until || rule.until_ns == update->until_ns
+                                        : !update->has_counts_forced ||
+                                              rule.counts_forced == update->counts_forced);
+    return same && rule.updated_seq == seq
+               ? STATUS_OK
+               : scrub_wrong(scrub, row, "its mandate or rule lacks this change");
 }
 
 enum status rule_end_scrub(struct scrub *scrub, const struct store_row *row, uint64_t seq)

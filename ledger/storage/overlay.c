@@ -13,12 +13,14 @@ enum {
     OVERLAY_COMMANDS_MAX = (ENTRIES_IN_FLIGHT_MAX + 1) * ENTRY_COMMANDS_MAX,
     /* A record is its command's form, which is part of its entry, up to 64 bytes around it, and 136
      * for each leg, which takes at least 5 in the form. What is noted of a payment that is followed
-     * has 8 bytes, and up to 32 for each leg; of one that waits, 8 and 16. */
+     * has 8 bytes, and up to 112 for each leg; of one that waits, 8 and 16. */
     ENTRY_RECORDS_BYTES_MAX =
         ENTRY_BYTES_MAX + (64 + 2 * 8 + COUNTED_BYTES_MAX + WAIT_BYTES_MAX) * ENTRY_COMMANDS_MAX +
-        (136 + 32 + 16) * (ENTRY_BYTES_MAX / 5),
+        (136 + 112 + 16) * (ENTRY_BYTES_MAX / 5),
     /* Erased records in flight. Further commands wait until some of them are applied. */
     OVERLAY_ERASURES_MAX = 1024,
+    /* A payment can delete one key for each of its accounts, and put another. */
+    OVERLAY_EXPIRIES_MAX = 2 * OVERLAY_KEYS_MAX,
     /* A chunk may stay open at both ends, and a record that does not fit leaves room behind. */
     OVERLAY_CHUNKS_MAX =
         (ENTRIES_IN_FLIGHT_MAX + 2) * 2 * (ENTRY_RECORDS_BYTES_MAX / ARENA_CHUNK_BYTES) +
@@ -214,8 +216,9 @@ static void overlay_reset_view(struct overlay *overlay, struct view *base)
 
 static uint32_t held_max(enum table table)
 {
-    return table == TABLE_ACCOUNTS || table == TABLE_COUNTERS ? OVERLAY_KEYS_MAX
-                                                              : OVERLAY_COMMANDS_MAX;
+    return table == TABLE_EXPIRIES                              ? OVERLAY_EXPIRIES_MAX
+           : table == TABLE_ACCOUNTS || table == TABLE_COUNTERS ? OVERLAY_KEYS_MAX
+                                                                : OVERLAY_COMMANDS_MAX;
 }
 
 void overlay_init(struct overlay *overlay, struct view *base)
@@ -276,6 +279,7 @@ bool overlay_has_room(const struct overlay *overlay, uint32_t accounts, uint32_t
 {
     return overlay->maps[TABLE_PAYMENTS].count < OVERLAY_ERASURES_MAX &&
            overlay->maps[TABLE_ACCOUNTS].count + accounts <= OVERLAY_KEYS_MAX &&
+           overlay->maps[TABLE_EXPIRIES].count + 2 * accounts <= OVERLAY_EXPIRIES_MAX &&
            overlay->maps[TABLE_COUNTERS].count + counters <= OVERLAY_KEYS_MAX;
 }
 

@@ -57,6 +57,9 @@ uint32_t account_event_parties(const struct command *command, const struct decis
             parties[kept++] = party;
         }
     }
+    if (command->kind == COMMAND_ACCOUNT_OPEN && command->account_open.main.number != 0) {
+        parties[kept++] = main_party(command->account_open.main.number);
+    }
     const uint32_t type = event_type_of(decision, &command->payment);
     if (event_type_is_indexed(type)) {
         parties[kept++] = type_party(type, count + decision->sides_count > 0);

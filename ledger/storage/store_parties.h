@@ -38,6 +38,12 @@ static inline struct party type_party(uint32_t type, bool names_accounts)
     return (struct party){.number = UINT64_C(1) << 61 | type << 1 | (names_accounts ? 1 : 0)};
 }
 
+/* The opening of an expiring account is also in a list of its main account. */
+static inline struct party main_party(uint64_t main)
+{
+    return (struct party){.number = UINT64_C(1) << 60 | main};
+}
+
 /* `account_events` also has rows under users (ledger/read/user_events.h). */
 enum user_events {
     USER_EVENTS_WITHOUT_ENTRIES = 1,

@@ -30,7 +30,7 @@ static struct item look(const struct command *command)
 {
     struct item item = {0};
     entry = *command;
-    classify(rig.view, &entry, &item);
+    classify(rig.view, 0, &entry, &item);
     check_ok(rig.view->error);
     assert_int_equal(item.kind, command->kind);
     return item;

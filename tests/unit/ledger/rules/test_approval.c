@@ -251,7 +251,7 @@ static enum code last_approval_at(int64_t time_ns)
     struct item item = {0};
     struct decision decision;
     overlay_clear(&ledger->trial, &ledger->store_view.view);
-    classify(&ledger->trial.view, &command, &item);
+    classify(&ledger->trial.view, 0, &command, &item);
     ledger_execute(&ledger->trial.view, &(struct execution){.time_ns = time_ns},
                    driver_seq(&driver) + 1, &command, TEXT("unread"), &decision);
     overlay_clear(&ledger->trial, &ledger->store_view.view);
