@@ -21,6 +21,11 @@ static const struct code_info code_rows[] = {
 #undef CODE
 };
 
+/* Counters are indexed by the code. */
+#define CODE(value, ...) static_assert((value) <= CODE_VALUE_MAX, "raise CODE_VALUE_MAX");
+#include "base/errors.def"
+#undef CODE
+
 static_assert(STATUS_OK == 0, "zero is success");
 
 const char *status_name(enum status status)

@@ -51,7 +51,7 @@ enum code {
     CODE_##name = value,
 #include "base/errors.def"
 #undef CODE
-    CODE_VALUE_MAX = 89
+    CODE_VALUE_MAX = 90
 };
 
 enum certainty { NO = 0, YES = 1, UNSURE = 2 };

@@ -108,6 +108,7 @@ static void about_fill(const struct outcome *outcome, struct error_shown *error)
     case CODE_CONDITION_FAILED:
     case CODE_ACCOUNT_FROZEN:
     case CODE_ACCOUNT_CLOSED:
+    case CODE_ACCOUNT_EXPIRED:
         error->account = outcome->subject;
         break;
     case CODE_NOT_ALLOWED:

@@ -10,7 +10,8 @@
 #include "ledger/model/rule.h"
 #include "ledger/model/state.h"
 
-enum { CREDITS_MAX = LEGS_MAX - 1 }; /* unexpired accounts; a payment's last leg is the main one */
+static_assert(CREDITS_MAX + 1 == LEGS_MAX,
+              "a hold has a leg for each, and one for the main account");
 
 struct credit {
     uint64_t number;
