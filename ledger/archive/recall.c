@@ -62,8 +62,9 @@ enum status ledger_recall_later(struct ledger *ledger, uint64_t seq, struct text
         return status;
     }
     uint64_t made = 0;
-    status = command.kind == COMMAND_MANDATE_END || command.kind == COMMAND_RULE_END
-                 ? store_value(txn, TABLE_GIVEN_IDS, command.rule_end.id, &made)
+    const struct command_row *row = command_row(command.kind);
+    status = row->does == DOES_CHANGE && (row->shown == SHOWN_MANDATE || row->shown == SHOWN_RULE)
+                 ? store_value(txn, TABLE_GIVEN_IDS, command_text(&command, FIELD_ID), &made)
                  : command_named(txn, &command);
     if (status == STATUS_OK) {
         recall_if_seq_drop(&command, ledger->written.seq);
@@ -96,6 +97,13 @@ enum status ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
         if (payment->kind == KIND_HOLD) {
             hold->ends_ns =
                 payment->has_end ? payment->ends_ns : hold_ends_ns(payment, shown.outcome.time_ns);
+        }
+        for (uint32_t i = 0; payment->kind == KIND_HOLD && i < payment->legs_count; i++) {
+            hold->captured[i] = shown.taken[i];
+            hold->has_captures = hold->has_captures || shown.taken[i] > 0;
+            hold->outgrown =
+                hold->outgrown || (payment->use_expiring && payment->legs[i].amount == 0 &&
+                                   (shown.raised[i] | shown.excess[i]) != 0);
         }
     }
     return store_referred(status);

@@ -31,8 +31,11 @@ void recall_if_seq_drop(struct command *command, uint64_t seq);
 struct hold_recalled {
     uint64_t seq;
     enum payment_status status;
-    bool changed;    /* it was raised or captured with `keep` */
+    bool changed; /* it was raised, lowered, or captured with `keep` or `force` */
+    bool has_captures;
+    bool outgrown;   /* it has use_expiring, and a leg that began at 0 has grown */
     int64_t ends_ns; /* of a hold, with its extensions */
+    u128 captured[LEGS_MAX];
 };
 
 /* Any thread. STATUS_CORRUPT, STATUS_IO. */

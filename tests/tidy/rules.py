@@ -102,6 +102,7 @@ WITHOUT_TEST = {
     "ledger/rules/credit/expiry.c": "tests/cluster/test_expiring.py",
     "ledger/rules/credit/spending.c": "tests/cluster/test_expiring.py",
     "ledger/rules/credit/terms.c": "tests/cluster/test_expiring.py",
+    "node/tools/missing/missing_rule.c": "tests/cluster/test_missing_obstacles.py",
     "ledger/model/table_key.c": "tests/unit/ledger/test_table.c",
     "ledger/model/user_row.c": "tests/unit/ledger/rules/test_user.c",
     "ledger/storage/store_old.c": "tests/unit/ledger/storage/test_store_keys.c",

@@ -8,6 +8,7 @@
 #include "base/system/clock.h"
 #include "ledger/archive/replay.h"
 #include "ledger/model/level.h"
+#include "ledger/rules/credit/expiry.h"
 #include "node/datadir/directory.h"
 #include "node/tools/backup/backup_files.h"
 #include "node/tools/import/import_expect.h"
@@ -133,7 +134,7 @@ static bool execute(struct import *import, const struct parsed_line *line, struc
     struct ledger *ledger = import->ledger;
     const struct position last = ledger_position(ledger);
     const int64_t time_ns = line->time_ns > last.time_ns ? line->time_ns : last.time_ns + 1;
-    /* Only a leader sets the first level, executes atomic batches and releases expired holds. */
+    /* Only a leader sets the first level, executes atomic batches, and expires holds and credit. */
     const bool alone = last.seq > 0 && !mode_is_atomic(line->mode) && time_ns < import->expiry_ns;
     const enum status status =
         alone ? ledger_execute_alone(ledger, time_ns, line->mode, commands, request)
@@ -147,10 +148,15 @@ static bool execute(struct import *import, const struct parsed_line *line, struc
     if (view->count[TABLE_DUE] == 0 || !state_due_next(view, &key, &import->expiry_ns, &seq)) {
         import->expiry_ns = INT64_MAX;
     }
+    int64_t due_ns = 0;
+    key.size = 0;
+    if (expiry_next(view, &key, &due_ns, &seq) && due_ns < import->expiry_ns) {
+        import->expiry_ns = due_ns;
+    }
     return ledger_fine(import, view->error);
 }
 
-/* A read barrier at a hold's expiry time makes the ledger release it at that very time. */
+/* A read barrier at the time of an expiry makes it happen at that very time. */
 static bool holds_expire(struct import *import, int64_t until_ns)
 {
     bool fine = true;

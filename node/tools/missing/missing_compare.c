@@ -185,7 +185,7 @@ static void posted_compare(struct comparison *comparison, const struct decision 
 }
 
 /*
- * A hold and its raises must reserve the same money while the hold is open. Clients may have
+ * A hold and its changes must reserve the same money while the hold is open. Clients may have
  * captured or released it since. Of a hold that has ended, only the captures matter, and that its
  * id is consumed.
  */
@@ -205,7 +205,10 @@ static void reserve_compare(struct comparison *comparison, const struct decision
         return;
     }
     if (has_status(&pair, "captured") ||
-        (!has_status(&pair, "released") && same_status(&pair, is_hold ? "held" : "raised"))) {
+        (!has_status(&pair, "released") &&
+         same_status(&pair, is_hold                       ? "held"
+                            : payment->kind == KIND_RAISE ? "raised"
+                                                          : "lowered"))) {
         (void)same_amounts(&pair, payment);
     }
 }
@@ -219,8 +222,7 @@ static void end_compare(struct comparison *comparison, uint64_t seq, const struc
         return;
     }
     const struct pair pair = pair_find(comparison, seq, &end->original);
-    if (has_status(&pair, "held") ||
-        (has_status(&pair, "captured") && hold.status != PAYMENT_CAPTURED)) {
+    if (has_status(&pair, "held") || (has_status(&pair, "captured") && !hold.has_captures)) {
         (void)same_status(&pair, end->kind == KIND_END ? "expired" : "released");
     }
 }
@@ -246,7 +248,7 @@ static void record_compare(void *data, const struct decision *decision,
 {
     struct comparison *comparison = data;
     const struct payment *payment = &command->payment;
-    if (command->kind != COMMAND_PAYMENT ||
+    if (command->kind != COMMAND_PAYMENT || command_is_expiry(command) ||
         (decision->code != CODE_OK && !code_recorded(decision->code))) {
         return;
     }
@@ -264,7 +266,7 @@ static void record_compare(void *data, const struct decision *decision,
         }
     } else if (payment_posts(payment)) {
         posted_compare(comparison, decision, command);
-    } else if (payment_reserves(payment)) {
+    } else if (!payment_releases(payment)) {
         reserve_compare(comparison, decision, payment);
     } else {
         end_compare(comparison, decision->seq, payment);

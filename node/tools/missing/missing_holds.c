@@ -20,12 +20,23 @@ struct dropped_legs {
     uint64_t legs; /* a bit for each */
 };
 
+bool missing_hold_is_rebuilt(const struct hold_recalled *hold)
+{
+    return hold->has_captures && hold->status != PAYMENT_HELD &&
+           (hold->outgrown || payment_came_to_nothing(hold->status));
+}
+
 enum comes_back missing_hold(const struct hold_recalled *hold, uint64_t common,
                              const struct payment *payment)
 {
     assert(payment->kind != KIND_END);
     if (hold->seq <= common) {
         return BACK_AS_ASKED;
+    }
+    if (missing_hold_is_rebuilt(hold)) {
+        return payment->kind == KIND_CAPTURE                                ? BACK_BEHIND_ITS_HOLD
+               : payment->kind == KIND_RAISE || payment->kind == KIND_LOWER ? BACK_REFUSED
+                                                                            : BACK_NOT;
     }
     if (hold->changed && !payment_came_to_nothing(hold->status)) {
         return payment->kind == KIND_HOLD ? BACK_LASTING : BACK_AS_ASKED;
@@ -56,7 +67,7 @@ static uint64_t legs_dropped(const struct buffer *dropped, const struct payment 
     for (size_t i = 0; payment_follows(payment) && i < dropped->size / sizeof(*list); i++) {
         legs |= uuid_equal(&list[i].payment, &payment->original) ? list[i].legs : 0;
     }
-    for (uint32_t i = 0; payment->up_to && i < payment->legs_count; i++) {
+    for (uint32_t i = 0; !payment_follows(payment) && i < payment->legs_count; i++) {
         legs |= payment->legs[i].amount == 0 ? leg_bit(i) : 0;
     }
     return legs;
@@ -80,7 +91,8 @@ bool missing_amounts_fix(struct buffer *dropped, struct payment *payment)
         write_bytes(dropped, &own, sizeof(own));
     }
     payment->legs_count = count;
-    payment->up_to = payment->decided = payment->divided = false;
+    payment->short_form = payment->short_form && count == 1;
+    payment->up_to = payment->decided = payment->divided = payment->use_expiring = false;
     payment->has_total = payment->has_conditions = false;
     return whole && !dropped->failed;
 }
@@ -108,7 +120,8 @@ bool missing_hold_expired(struct missing *missing, const struct payment *payment
     json_field_uuid(&writer, "original", &payment->original);
     const struct value *answer = missing_answer(missing, &writer);
     found = value_first(value_member(value_member(answer, "result"), "payments"));
-    while (found != NULL && text_equal(missing_text(found, "kind"), TEXT("refund"))) {
+    while (found != NULL && (text_equal(missing_text(found, "kind"), TEXT("refund")) ||
+                             value_member(found, "force") != NULL)) {
         found = value_next(found);
     }
     *expired = text_equal(missing_text(found, "status"), TEXT("expired"));
@@ -276,7 +289,8 @@ bool missing_capture_detach(struct missing *missing, struct detached *detached,
                             struct buffer *dropped, uint64_t seq, struct payment *payment)
 {
     bool expired = false;
-    if (payment->kind == KIND_CAPTURE && !missing_hold_expired(missing, payment, &expired)) {
+    if (payment->kind == KIND_CAPTURE && !payment->force &&
+        !missing_hold_expired(missing, payment, &expired)) {
         return false;
     }
     if (!expired) {

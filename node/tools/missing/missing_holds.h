@@ -21,7 +21,13 @@ enum comes_back {
 enum comes_back missing_hold(const struct hold_recalled *hold, uint64_t common,
                              const struct payment *payment);
 
-/* Has the hold of this capture, raise or release expired in the cluster? False: an error was
+/*
+ * A lost hold that has ended comes back with exactly what was captured of it, if its own amounts
+ * cannot carry its captures: a forced one came after its end, or took from a leg of 0.
+ */
+bool missing_hold_is_rebuilt(const struct hold_recalled *hold);
+
+/* Has the hold that this payment follows expired in the cluster? False: an error was
  * printed. */
 bool missing_hold_expired(struct missing *missing, const struct payment *payment, bool *expired);
 
@@ -52,8 +58,8 @@ bool detached_charge(struct detached *detached, struct missing *missing, uint64_
 /*
  * Turns the capture of a hold that has expired in the cluster into a plain payment with the same id
  * and the captured amounts, and adds it to `detached`. Legs of 0 are removed, and noted in
- * `dropped` for missing_amounts_fix. Leaves any other payment as it is. False: an error was
- * printed.
+ * `dropped` for missing_amounts_fix. Leaves any other payment as it is, also a forced capture.
+ * False: an error was printed.
  */
 bool missing_capture_detach(struct missing *missing, struct detached *detached,
                             struct buffer *dropped, uint64_t seq, struct payment *payment);
@@ -63,7 +69,8 @@ struct command missing_expiry(const struct uuid *hold);
 
 /*
  * Makes a posted payment ask for the amounts that were decided, without conditions. A request can
- * have no leg of 0, so such legs of a sweep are dropped, also from the payments that follow it.
+ * have no leg of 0, so such legs are dropped, also from the payments that follow it. Legs that
+ * use_expiring chose are named directly, so that cash never pays for credit that has expired since.
  * `dropped` remembers them between calls. False: the payment moves money on a dropped leg.
  */
 bool missing_amounts_fix(struct buffer *dropped, struct payment *payment);

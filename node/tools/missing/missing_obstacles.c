@@ -5,16 +5,15 @@
  */
 #include "node/tools/missing/missing_obstacles.h"
 
-#include "ledger/model/rule.h"
 #include "node/tools/missing/missing_period.h"
+#include "node/tools/missing/missing_rule.h"
 
 #include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { NAMES_MAX = 16 * 1024 * 1024, RULE_PARAMS_BYTES = 2048 };
-#define UNLIMITED (~(u128)0)
+enum { NAMES_MAX = 16 * 1024 * 1024 };
 
 /* The key of both trees. `rule` is an index into the rules, and 0 for an account's terms. */
 struct name {
@@ -43,17 +42,6 @@ struct usage {
     bool is_asked;
     u128 available; /* in the cluster */
     u128 sum;       /* of the lost payments so far */
-};
-
-struct live_rule {
-    struct own_name id, debit, credit, currency;
-    u128 max;
-    uint64_t seq;
-    bool has_period, has_approvers, has_tier, exempt_forced;
-    struct own_name tier;
-    bool was_ended; /* in the old ledger */
-    bool is_lifted;
-    char params[RULE_PARAMS_BYTES]; /* the JSON members that create it, without the id */
 };
 
 struct obstacles {
@@ -112,15 +100,6 @@ static struct usage *usage_of(struct obstacles *obstacles, uint32_t rule, struct
     return node_find(obstacles, &obstacles->usages, rule, debit, sizeof(struct usage));
 }
 
-/* An amount or "unlimited". */
-static u128 amount_of(const struct value *object, const char *name)
-{
-    const struct text digits = missing_text(object, name);
-    u128 amount = UNLIMITED;
-    (void)u128_parse(digits.data, digits.size, &amount);
-    return amount;
-}
-
 static u128 limit_of(const struct overdraft *overdraft)
 {
     return overdraft->kind == OVERDRAFT_UNLIMITED ? UNLIMITED : overdraft->limit;
@@ -141,66 +120,6 @@ static bool rule_covers(const struct live_rule *rule, const struct leg *leg)
 
 /* ---- what the cluster has ------------------------------------------------------------------- */
 
-static void name_take(struct own_name *name, const struct value *row, const char *member)
-{
-    const struct text text = missing_text(row, member);
-    if (text.size > 0 && text.size <= sizeof(name->bytes)) {
-        name_set(name, text);
-    }
-}
-
-/* Ids, patterns and amounts need no escaping in JSON. */
-static void params_add(struct live_rule *rule, const char *before, struct text text,
-                       const char *after)
-{
-    const size_t used = strlen(rule->params);
-    (void)snprintf(rule->params + used, sizeof(rule->params) - used, "%s%.*s%s", before,
-                   (int)text.size, text.data, after);
-}
-
-static void member_copy(struct live_rule *rule, const char *name, const struct value *value)
-{
-    params_add(rule, ",\"", text_of(name), "\":");
-    if (value_kind(value) == VALUE_STRING) {
-        params_add(rule, "\"", value_text(value), "\"");
-    } else if (value_kind(value) == VALUE_BOOLEAN) {
-        params_add(rule, "true", TEXT(""), ""); /* a rule omits what is false */
-    } else if (value_kind(value) == VALUE_ARRAY) {
-        for (const struct value *id = value_first(value); id != NULL; id = value_next(id)) {
-            params_add(rule, id == value_first(value) ? "[\"" : "\"", value_text(id),
-                       value_next(id) != NULL ? "\"," : "\"]");
-        }
-    } else {
-        params_add(rule, "", value_source(value), "");
-    }
-}
-
-static void rule_take(struct live_rule *rule, const struct value *row)
-{
-    static const char *const members[] = {
-        "debit", "credit",         "currency", "max",           "per",  "approvers",
-        "need",  "within_seconds", "restores", "exempt_forced", "tier", "restores_unapproved"};
-    const struct value *created = value_member(row, "created_seq");
-    int64_t seq = 0;
-    name_take(&rule->id, row, "id");
-    name_take(&rule->debit, row, "debit");
-    name_take(&rule->credit, row, "credit");
-    name_take(&rule->currency, row, "currency");
-    rule->max = amount_of(row, "max");
-    rule->seq = created != NULL && value_integer(created, &seq) ? (uint64_t)seq : 0;
-    rule->has_period = !text_equal(missing_text(row, "per"), text_of(period_names[PERIOD_PAYMENT]));
-    rule->has_approvers = value_member(row, "approvers") != NULL;
-    rule->exempt_forced = value_member(row, "exempt_forced") != NULL;
-    rule->has_tier = value_member(row, "tier") != NULL;
-    name_take(&rule->tier, row, "tier");
-    for (size_t i = 0; i < ARRAY_COUNT(members); i++) {
-        const struct value *value = value_member(row, members[i]);
-        if (value != NULL) {
-            member_copy(rule, members[i], value);
-        }
-    }
-}
-
 static bool rules_read(struct obstacles *obstacles)
 {
     struct json_writer writer = missing_question(obstacles->missing, "rule.list");
@@ -210,7 +129,7 @@ static bool rules_read(struct obstacles *obstacles)
     const struct value *rows = value_member(page, "rules");
     for (const struct value *row = value_first(rows);
          row != NULL && obstacles->rules_count < IN_FORCE_MAX; row = value_next(row)) {
-        rule_take(&obstacles->rules[obstacles->rules_count++], row);
+        live_rule_take(&obstacles->rules[obstacles->rules_count++], row);
     }
     return rows != NULL;
 }
@@ -297,9 +216,11 @@ bool obstacles_note(struct obstacles *obstacles, const struct command *command)
             terms->overdraft_old = limit > terms->overdraft_old ? limit : terms->overdraft_old;
         }
     }
-    for (uint32_t i = 0; command->kind == COMMAND_RULE_END && i < obstacles->rules_count; i++) {
-        if (text_equal(name_text(&obstacles->rules[i].id), command->rule_end.id)) {
-            obstacles->rules[i].was_ended = true;
+    const bool ends = command->kind == COMMAND_RULE_END;
+    for (uint32_t i = 0;
+         (ends || command->kind == COMMAND_RULE_UPDATE) && i < obstacles->rules_count; i++) {
+        if (text_equal(name_text(&obstacles->rules[i].id), command_text(command, FIELD_ID))) {
+            *(ends ? &obstacles->rules[i].was_ended : &obstacles->rules[i].was_updated) = true;
         }
     }
     return !obstacles->failed;
@@ -341,7 +262,7 @@ static void terms_ask(struct obstacles *obstacles, struct terms *terms)
     }
     const struct text state = missing_text(row, "state");
     terms->debit_normal = text_equal(missing_text(row, "normal"), TEXT("debit"));
-    terms->overdraft = amount_of(row, "overdraft");
+    terms->overdraft = missing_limit(row, "overdraft");
     tier_take(terms, missing_text(row, "tier"));
     terms->state = text_equal(state, text_of(account_state_names[ACCOUNT_FROZEN])) ? ACCOUNT_FROZEN
                    : text_equal(state, text_of(account_state_names[ACCOUNT_CLOSED]))
@@ -457,12 +378,21 @@ static void usage_ask(struct obstacles *obstacles, const struct live_rule *rule,
         row = value_next(row);
     }
     obstacles->failed = obstacles->failed || answer == NULL;
-    usage->available = row != NULL ? amount_of(row, "available") : rule->max;
+    usage->available = row != NULL ? missing_limit(row, "available") : rule->max;
+}
+
+/* What follows a payment with use_expiring counts for the main account. */
+static struct leg leg_counted(const struct payment *payment, uint32_t index)
+{
+    struct leg leg =
+        payment->legs[payment_follows(payment) ? payment_party_leg(payment, index) : index];
+    leg.amount = payment->legs[index].amount;
+    return leg;
 }
 
 /*
- * A limit per payment applies to a hold with all its raises. A raise therefore passes for certain
- * only if it passed the same rule in the old ledger.
+ * A limit per payment applies to a whole hold. A raise or a forced capture therefore passes for
+ * certain only if it passed the same rule in the old ledger.
  */
 static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
                             const struct payment *payment)
@@ -470,8 +400,10 @@ static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
     const struct live_rule *rule = &obstacles->rules[index];
     bool rejects = false;
     for (uint32_t i = 0; i < payment->legs_count; i++) {
-        const struct leg *leg = &payment->legs[i];
-        if (!rule_covers(rule, leg) || (rule->exempt_forced && payment->force)) {
+        const struct leg counted = leg_counted(payment, i);
+        const struct leg *leg = &counted;
+        if (!rule_covers(rule, leg) ||
+            (rule->exempt_forced && payment->force && payment->kind == KIND_REFUND)) {
             continue;
         }
         const struct terms *terms =
@@ -481,10 +413,10 @@ static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
         }
         u128 sum = 0;
         for (uint32_t k = 0; k <= i; k++) {
-            const struct leg *other = &payment->legs[k];
+            const struct leg other = leg_counted(payment, k);
             const bool shares =
-                text_equal(other->debit.text, leg->debit.text) && rule_covers(rule, other);
-            sum += shares ? other->amount : 0;
+                text_equal(other.debit.text, leg->debit.text) && rule_covers(rule, &other);
+            sum += shares ? other.amount : 0;
         }
         struct usage *usage = rule->has_period ? usage_of(obstacles, index, leg->debit.text) : NULL;
         if (usage != NULL) {
@@ -493,19 +425,19 @@ static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
             }
             usage->sum += leg->amount;
             rejects = rejects || usage->sum > usage->available;
-        } else if (payment->kind == KIND_RAISE) {
+        } else if (payment->kind == KIND_RAISE || payment->kind == KIND_CAPTURE) {
             rejects = rejects || rule->seq > obstacles->common || rule->was_ended ||
-                      (terms != NULL && terms->is_retiered);
+                      rule->was_updated || (terms != NULL && terms->is_retiered);
         }
         rejects = rejects || sum > rule->max;
     }
-    return rejects;
+    return rejects && !(rule->counts_forced && payment_forces_debit(payment));
 }
 
 bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment)
 {
     struct passage passage = {.obstacles = obstacles, .payment = payment};
-    if (payment_releases(payment) || since_is_back(obstacles->since, &payment->id)) {
+    if (payment_only_frees(payment) || since_is_back(obstacles->since, &payment->id)) {
         return true;
     }
     if (periods_reject(&obstacles->periods, payment) && is_due(&passage)) {
@@ -515,7 +447,8 @@ bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment)
         account_lift(&passage, payment->legs[i].debit.text, false);
         account_lift(&passage, payment->legs[i].credit.text, true);
     }
-    for (uint32_t i = 0; i < obstacles->rules_count && payment->kind != KIND_CAPTURE; i++) {
+    for (uint32_t i = 0;
+         i < obstacles->rules_count && (payment->kind != KIND_CAPTURE || payment->force); i++) {
         struct live_rule *rule = &obstacles->rules[i];
         if (!rule->is_lifted && rule_may_reject(obstacles, i, payment) &&
             !(payment->step == STEP_APPROVE && rule->has_approvers) && is_due(&passage)) {

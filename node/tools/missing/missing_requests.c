@@ -48,8 +48,9 @@ struct requests {
     struct pins pins;
     const struct decision *decision; /* of the record that is being written */
     const struct payment *payment;
-    struct buffer overdue; /* ids of holds that the last requests release */
-    struct buffer dropped; /* for missing_amounts_fix */
+    const struct hold_recalled *hold; /* that the payment follows */
+    struct buffer overdue;            /* ids of holds that the last requests release */
+    struct buffer dropped;            /* for missing_amounts_fix */
     struct detached detached;
 };
 
@@ -154,7 +155,7 @@ static struct command in_time(const struct command *command)
 static void refused_print(struct requests *requests, const struct command *command)
 {
     struct command late = *command;
-    if (late.payment.decided) {
+    if (late.payment.decided || late.payment.use_expiring) {
         payment_as_asked(&late.payment);
     }
     late.payment.has_valid_until = true;
@@ -186,9 +187,17 @@ static void together_add(void *data, uint64_t seq, const struct command *command
 static void hold_use(void *data, const struct decision *decision, const struct command *command)
 {
     struct requests *requests = data;
-    obstacles_reserved(requests->obstacles, requests->decision, requests->payment,
-                       &command->payment);
-    together_add(data, decision->seq, command);
+    struct command hold = *command;
+    if (missing_hold_is_rebuilt(requests->hold)) {
+        for (uint32_t i = 0; i < hold.payment.legs_count; i++) {
+            hold.payment.legs[i].amount = requests->hold->captured[i];
+        }
+        /* Another payment may own its reference by now. */
+        hold.payment.has_reference =
+            hold.payment.has_reference && !payment_came_to_nothing(requests->hold->status);
+    }
+    obstacles_reserved(requests->obstacles, requests->decision, requests->payment, &hold.payment);
+    together_add(data, decision->seq, &hold);
 }
 
 /* A batch that was no larger than it may be can be so with its holds: then it is cut. */
@@ -248,9 +257,9 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
         requests->failed = true;
         return;
     }
-    /* The raise or release of an expired hold fails, and must not abort its atomic batch. */
+    /* A change of an expired hold fails, and must not abort its atomic batch. */
     bool expired = false;
-    if ((payment->kind == KIND_RAISE || payment->kind == KIND_RELEASE) &&
+    if ((payment->kind == KIND_RAISE || payment_only_frees(payment)) &&
         hold.seq <= requests->common &&
         !missing_hold_expired(requests->missing, payment, &expired)) {
         requests->failed = true;
@@ -268,8 +277,10 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
         together_print(requests);
     }
     if (way == BACK_BEHIND_ITS_HOLD) {
+        requests->hold = &hold;
         requests->failed =
             !missing_recall(requests->missing, hold.seq, hold_use, requests) || requests->failed;
+        requests->hold = NULL;
         requests->together_grown = true;
     }
     struct command again = *command;
@@ -391,7 +402,8 @@ static void expiry_use(struct requests *requests, const struct command *command)
     struct hold_recalled hold;
     if (!missing_recall_hold(requests->missing, &command->payment.original, &hold)) {
         requests->failed = true;
-    } else if (hold.seq > requests->common && hold.status == PAYMENT_CAPTURED) {
+    } else if (hold.seq > requests->common && hold.status == PAYMENT_CAPTURED &&
+               !missing_hold_is_rebuilt(&hold)) {
         release_print(requests, &command->payment.original);
     }
 }
@@ -471,8 +483,9 @@ static void write_use(void *data, const struct decision *decision, const struct 
     }
     const bool refused = command->kind == COMMAND_PAYMENT && decision->code != CODE_OK &&
                          code_recorded(decision->code);
-    if ((decision->code != CODE_OK && !refused) || decision->shares_id) {
-        return; /* holds end by themselves */
+    if ((decision->code != CODE_OK && !refused) || decision->shares_id ||
+        command_is_expiry(command)) {
+        return; /* holds and credit expire by themselves */
     }
     if (!decision->together || refused) {
         together_print(requests);
