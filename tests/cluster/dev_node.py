@@ -80,6 +80,15 @@ class Node:
     def ledger(self):
         return next((self.folder / "old").glob("**/ledger/data.mdb"))
 
+    def check(self):
+        """Restores each ledger of the stopped node, scrubs it, and compares it with a rebuild."""
+        for ledger in self.folder.glob("**/ledger/data.mdb"):
+            copy = prepared(self.run, nodes=1)
+            node = ("--config", copy.config, "--node", "1")
+            copy.daemon("restore", *node, "--from", str(ledger.parent.parent), "--accept-loss",
+                        check=True)
+            copy.daemon("check", *node, "--full", check=True)
+
     def missing(self, *options):
         return subprocess.run(
             [self.run.binary("payledgerd"), "missing", "--from", self.ledger().parent, "--node",
