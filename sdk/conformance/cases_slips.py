@@ -40,6 +40,34 @@ async def a_missing_amount_never_means_everything(t):
 
 
 @case()
+async def a_hold_is_lowered_and_captured_by_force_only_with_an_amount(t):
+    client, hold = await t.client(), call("reserve", t.fields(amount=500, hold_seconds=600))
+    value(await client.one(hold))
+    await rejected(t, client, about(hold, "lower"), "needs an amount")
+    await rejected(t, client, about(hold, "capture_amount", force=True), "needs an amount")
+    lowered, captured, after = map(value, await client.all([
+        about(hold, "lower", amount=100), about(hold, "capture_amount", amount=450, force=True),
+        call("payment.get", {"id": hold["params"]["id"]})], 1))
+    assert (lowered["status"], captured["force"]) == ("lowered", True)
+    assert [after["legs"][0][name] for name in ("lowered", "captured", "excess")] == [100, 450, 50]
+
+
+@case()
+async def expiring_credit_is_spent_first(t):
+    client, main, gift = await t.client(), f"{t.prefix}:main", f"{t.prefix}:gift"
+    spend = {"debit": main, "credit": t.shop, "use_expiring": True}
+    *_, held, paid, account = map(value, await client.all([
+        call("account.open", {"id": main, "currency": "EUR"}),
+        call("account.open", {"id": gift, "currency": "EUR", "main": main, "pays": t.shop,
+                              "expires_at": "2200-01-01T00:00:00Z", "expires_to": t.shop}),
+        t.pay(credit=gift, amount=100),
+        call("reserve", t.fields(**spend, amount=30, hold_seconds=600)),
+        t.pay(**spend, amount=75, force=True), call("account.get", {"id": main})], 1))
+    assert (held["expiring"], [leg["amount"] for leg in paid["legs"]]) == (70, [70, 5])
+    assert (account["expiring"], account["posted"]) == (0, -5)
+
+
+@case()
 async def deprecated_methods_work_and_warn(t):
     client, hold = await t.client(), call("hold", t.fields(amount=500, hold_seconds=600))
     await warnings(t)

@@ -142,9 +142,12 @@ from uuid import UUID
 def python_line(text: str, indent: str) -> str:
     """Wraps a line that ends in a long bracketed list."""
     head, bracket, rest = text.partition("[")
+    if rest.startswith("Literal["):  # a list of choices
+        head, rest = f"{head}[Literal", rest.removeprefix("Literal[")
     if len(indent + text) <= 100:
         return f"{indent}{text}\n"
-    return f"{indent}{head}{bracket}\n" + fill(rest, indent + "    ", "")
+    rest = rest.replace("] | None = ", "]\0|\0None\0=\0")  # the default stays with the bracket
+    return f"{indent}{head}{bracket}\n" + fill(rest, indent + "    ", "").replace("\0", " ")
 
 
 def python_types() -> Iterator[str]:

@@ -14,14 +14,16 @@ PLAIN = {"string": "string", "uuid": "string", "integer": "int64", "scale": "int
          "overdraft": "Overdraft", "Metadata": "Metadata", "Point": "Point"}
 # Optional parameters in which zero or false means the same as absence. Others are pointers.
 ZERO_IS_ABSENT = {"limit", "min_seq", "stale", "wait", "force", "keep", "up_to", "set", "final",
-                  "all_captures", "restores", "restores_unapproved", "exempt_forced"}
+                  "all_captures", "restores", "restores_unapproved", "exempt_forced",
+                  "use_expiring", "counts_all_tiers"}
 # Strings in which "" differs from absence.
 EMPTY_IS_A_VALUE = {"tier", "zone"}
 PREFIXES = {"ErrorCode": "Code", "EventType": "Event", "PaymentStatus": "Status",
             "PaymentKind": "Kind", "ClockState": "Clock"}
 # The members of a payment that go into the struct traits of call.go.
 TRAITS = {"id": "p.ID", "legs": "make([]struct{}, len(p.Legs))", "refund": "p.Refund",
-          "capture": "p.Capture", "release": "p.Release", "raise": "p.Raise"}
+          "capture": "p.Capture", "release": "p.Release", "raise": "p.Raise",
+          "lower": "p.Lower", "use_expiring": "p.UseExpiring"}
 SCANNED = {"string": "text", "int64": "integer", "bool": "flag", "*Amount": "amount",
            "time.Time": "time"}
 # The functions of wrappers.go that check or complete a result. %s is the call.

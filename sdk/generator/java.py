@@ -15,6 +15,7 @@ PLAIN = {"string": "String", "uuid": "UUID", "integer": "Long", "scale": "Intege
          "boolean": "Boolean", "date-time": "Instant", "amount": "BigInteger", "any": "JsonNode",
          "overdraft": "Overdraft", "Metadata": "ObjectNode", **dict.fromkeys(ENUMS, "String")}
 PRIMITIVES = {"Long": "long", "Integer": "int", "Boolean": "boolean"}
+ABSENT = {"long": "0L", "int": "0", "boolean": "false"}
 MODES = {"reserve": "HELD", "reserve_more": "RAISED", "hold": "WARNS", "payment.batch": "TALLIED",
          **dict.fromkeys(CONTINUED, "CONTINUED")}
 IMPORTS = [f"{package}.{name}" for package, names in {
@@ -78,6 +79,20 @@ def component(member: Schema, required: bool) -> str:
     return spell(member, (required or spell(member) == "Boolean") and not is_nullable(member))
 
 
+def released_constructors(name: str, schema: Schema) -> Iterator[str]:
+    """Programs that construct a record, for example in their tests, pass the released members."""
+    kinds = {field: component(member, required) for field, member, required, _ in members(schema)}
+    for line in (TOP / "sdk/generator/java_records.txt").read_text().splitlines():
+        owner, *fields = line.split()
+        if owner == name and fields != list(kinds):
+            given = ", ".join(f"{kinds[field]}\0{camel(field)}" for field in fields)
+            passed = ", ".join(camel(field) if field in fields else ABSENT.get(kind, "null")
+                               for field, kind in kinds.items())
+            yield ("\n  /** Takes the members of an earlier release. The others are absent. */\n"
+                   + fill(f"public {name}({given}) {{", "  ").replace("\0", " ")
+                   + fill(f"this({passed});", "    ") + "  }\n")
+
+
 def record(name: str, summary: str, schema: Schema) -> Iterator[str]:
     components = []
     for field, member, required, _ in members(schema):
@@ -87,7 +102,8 @@ def record(name: str, summary: str, schema: Schema) -> Iterator[str]:
         f"param {camel(field)} {describe(member)}" for field, member, _, text in members(schema)
         if text])
     parent = " implements Event" * (name in EVENTS)
-    body = ENDED_METHOD if name == "PaymentBatchResult" else ""
+    body = "".join(released_constructors(name, schema))
+    body += ENDED_METHOD if name == "PaymentBatchResult" else ""
     yield f"public record {name}({','.join(components)}){parent} {{{body}}}\n"
 
 
@@ -261,7 +277,7 @@ def decoders() -> Iterator[str]:
         yield (f"\n  static {name} read{name}(JsonNode json) {{\n    if (!json.isObject()) {{\n"
                f"      return Json.bind(json, {name}.class);\n    }}\n")
         for field, member, required, _ in members(named_schemas()[name]):
-            absent = {"long": "0L", "int": "0", "boolean": "false"}.get(component(member, required))
+            absent = ABSENT.get(component(member, required))
             yield f"    {spell(member)} {camel(field)} = null;\n"
             names.append(f"{camel(field)} == null ? {absent} : " * bool(absent) + camel(field))
             cases += f'        case "{field}" -> {camel(field)} = '

@@ -17,10 +17,11 @@ METHODS: dict[str, Schema] = {
     if method["name"] not in ("session.login", "event.subscribe", "event.unsubscribe")}
 READS = sorted(name for name, method in METHODS.items() if not method["x-writes"])
 ANY_PAYMENT = " reference metadata effective_at valid_until"
-LEGS = "debit credit amount currency legs up_to total conditions" + ANY_PAYMENT
+LEGS = "debit credit amount currency legs up_to total conditions" + ANY_PAYMENT + " use_expiring"
 # name: (required fields, optional fields, whether it must end as posted, summary)
 WRAPPERS = {
-    "pay": ("id", LEGS, True, "Posts a payment. It returns only once the payment is posted"),
+    "pay": ("id", LEGS + " force", True,
+            "Posts a payment. It returns only once the payment is posted"),
     "refund": ("id refund", "amount amounts force" + ANY_PAYMENT + " all_captures", True,
                "Refunds a payment, in full by default. It returns only once the refund is posted"),
     "hold": ("id hold_seconds", LEGS, False,
@@ -34,7 +35,9 @@ WRAPPERS = {
     "reserve_more": ("id raise", "amount amounts hold_seconds" + ANY_PAYMENT, False,
                      "Adds to a hold, extends it, or both. It fails with hold_ended if the hold "
                      "has ended"),
-    "capture_amount": ("id capture", "amount amounts keep" + ANY_PAYMENT, True,
+    "lower": ("id lower", "amount amounts" + ANY_PAYMENT, False,
+              "Frees part of a hold, which keeps its id and expiry. It needs amount or amounts"),
+    "capture_amount": ("id capture", "amount amounts keep" + ANY_PAYMENT + " force", True,
                        "Posts part of a hold, and releases the rest unless keep is set. It needs "
                        "amount or amounts"),
     "capture_all": ("id capture", ANY_PAYMENT, True, "Posts all that is left of a hold"),
@@ -45,7 +48,7 @@ WRAPPERS = {
     "release": ("id release", ANY_PAYMENT, False, "Releases a hold"),
     "follow": ("", "accounts types user from cursor limit", False, ""),
 }
-NEEDS_AMOUNT = ("capture_amount", "refund_amount")
+NEEDS_AMOUNT = ("capture_amount", "refund_amount", "lower")
 # name: (its danger, the wrappers that replace it)
 DEPRECATED = {
     "refund": ("Without an amount, it refunds everything", "refund_amount refund_all"),
@@ -59,15 +62,19 @@ NULL_EFFECTS = {
         "total": "each leg of a sweep takes up to its amount",
         "hold_seconds": "no hold is made or extended",
         "up_to": "the amount is not limited to the balance",
+        "use_expiring": "no expiring credit is spent",
         "conditions": "no condition is tested",
         "valid_until": "the payment has no deadline"},
-    "account.update": dict.fromkeys(("state", "overdraft", "tier"), "it stays as it is"),
+    "account.update": dict.fromkeys(("state", "overdraft", "tier", "expires_at"),
+                                    "it stays as it is"),
     "user.create": {"accounts": "the user gets the accounts under its id",
                     "rate": "the user has no rate limit"},
     "user.update": dict.fromkeys(("role", "accounts", "frozen", "rate", "may"),
                                  "it stays as it is"),
     "key.create": {"until": "the key never expires"},
     "mandate.create": {"until": "the mandate never expires"},
+    "mandate.update": dict.fromkeys(("max", "until"), "it stays as it is"),
+    "rule.update": dict.fromkeys(("max", "counts_forced"), "it stays as it is"),
     "period.set": dict.fromkeys(("closed_before", "window_seconds", "future_seconds"),
                                 "it stays as it is"),
 }

@@ -9,7 +9,7 @@ CHOICES = {"AccountState": ("account.update", "state"), "NormalSide": ("account.
            "UserRole": ("user.create", "role"), "UserPermission": ("user.create", "may"),
            "LimitPeriod": ("rule.create", "per"), "BatchMode": ("payment.batch", "mode")}
 # The fields that decide what kind of payment a request is, and how much it moves.
-DECISIVE = "hold_seconds refund capture release raise amount amounts keep".split()
+DECISIVE = "hold_seconds refund capture release raise lower amount amounts keep".split()
 OBJECTS = {
     "Account": "an account, with its settings and balances",
     "AccountBalance": "the balance of an account after a payment",

@@ -84,6 +84,11 @@ func (c *Client) ReserveMore(ctx context.Context, params ReserveMoreParams) (*Pa
 	return c.raiseHeld(ctx, params)
 }
 
+// Lower frees part of a hold, which keeps its id and expiry. It needs amount or amounts.
+func (c *Client) Lower(ctx context.Context, params LowerParams) (*PaymentCreateResult, error) {
+	return invoke[PaymentCreateResult](ctx, c, "payment.create", params)
+}
+
 // CaptureAmount posts part of a hold, and releases the rest unless keep is set. It needs amount or
 // amounts.
 func (c *Client) CaptureAmount(ctx context.Context, params CaptureAmountParams) (*PaymentCreateResult, error) {
@@ -159,7 +164,8 @@ func (s AccountService) Sum(ctx context.Context, params AccountSumParams) (*Acco
 	}
 }
 
-// Update calls account.update. Changes an account's state, overdraft, metadata or tier; safe to retry.
+// Update calls account.update. Changes an account's state, overdraft, metadata, tier or expiry; safe
+// to retry.
 func (s AccountService) Update(ctx context.Context, params AccountUpdateParams) (*AccountUpdateResult, error) {
 	return invoke[AccountUpdateResult](ctx, s.client, "account.update", params)
 }
@@ -279,6 +285,11 @@ func (s MandateService) List(ctx context.Context, params MandateListParams) *Lis
 	})
 }
 
+// Update calls mandate.update. Changes a mandate's limit or end, and keeps its count; safe to retry.
+func (s MandateService) Update(ctx context.Context, params MandateUpdateParams) (*MandateUpdateResult, error) {
+	return invoke[MandateUpdateResult](ctx, s.client, "mandate.update", params)
+}
+
 // MetadataService has the methods metadata.*.
 type MetadataService struct{ client *Client }
 
@@ -367,6 +378,11 @@ func (s RuleService) List(ctx context.Context, params RuleListParams) *List[Rule
 	return newList(ctx, s.client, "rule.list", params, func(page *RuleListResult) ([]Rule, string, bool) {
 		return page.Rules, page.Cursor, page.Cursor == ""
 	})
+}
+
+// Update calls rule.update. Changes a rule's limit, and keeps its counts; safe to retry.
+func (s RuleService) Update(ctx context.Context, params RuleUpdateParams) (*RuleUpdateResult, error) {
+	return invoke[RuleUpdateResult](ctx, s.client, "rule.update", params)
 }
 
 // UserService has the methods user.*.

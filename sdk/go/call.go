@@ -11,7 +11,7 @@ import (
 const (
 	envelopeBytesMax = 256
 	paramsBytesMax   = 4<<20 - envelopeBytesMax // a node takes messages of 4 MiB
-	followUpLegs     = 64                       // a refund, capture or release may have as many legs as any payment
+	followUpLegs     = 64                       // the most legs that the ledger can fill in
 )
 
 // call is one call of the application. Once it is queued, Client.mu guards the mutable fields.
@@ -40,9 +40,10 @@ type call struct {
 
 // traits are the parameters that decide how a call is sent.
 type traits struct {
-	ID, Refund, Capture, Release, Raise string
-	Legs                                []struct{}
-	Wait                                bool
+	ID, Refund, Capture, Release, Raise, Lower string
+	Legs                                       []struct{}
+	Wait                                       bool
+	UseExpiring                                bool `json:"use_expiring"`
 }
 
 func newCall(method string, params any) (*call, error) {
@@ -58,7 +59,7 @@ func newCall(method string, params any) (*call, error) {
 	}
 	c := &call{method: method, params: data, legs: 1, write: !reads[method],
 		poll: method == "event.list" && p.Wait, done: make(chan struct{})}
-	if p.Refund != "" || p.Capture != "" || p.Release != "" || p.Raise != "" {
+	if p.Refund != "" || p.Capture != "" || p.Release != "" || p.Raise != "" || p.Lower != "" || p.UseExpiring {
 		c.legs = followUpLegs
 	} else if len(p.Legs) > 0 {
 		c.legs = len(p.Legs)

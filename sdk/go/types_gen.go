@@ -20,6 +20,8 @@ const (
 	KindRelease PaymentKind = "release"
 	KindRefund  PaymentKind = "refund"
 	KindRaise   PaymentKind = "raise"
+	KindLower   PaymentKind = "lower"
+	KindExpiry  PaymentKind = "expiry"
 )
 
 // PaymentStatus is one of the constants below, or a value of a newer server.
@@ -35,6 +37,7 @@ const (
 	StatusReleased PaymentStatus = "released"
 	StatusExpired  PaymentStatus = "expired"
 	StatusRaised   PaymentStatus = "raised"
+	StatusLowered  PaymentStatus = "lowered"
 )
 
 // ClockState is one of the constants below, or a value of a newer server.
@@ -171,6 +174,8 @@ const (
 	CodePeriodClosed ErrorCode = "period_closed"
 	// CodeTooFarAhead: effective_at is further in the future than the ledger allows: check the date
 	CodeTooFarAhead ErrorCode = "too_far_ahead"
+	// CodeAccountExpired: the account has expired: it can neither send nor receive new payments
+	CodeAccountExpired ErrorCode = "account_expired"
 	// CodeOverloaded: too many requests in flight; retry later
 	CodeOverloaded ErrorCode = "overloaded"
 	// CodeNoLeader: no leader is known; retry later
@@ -215,6 +220,8 @@ const (
 	EventRuleEnded       EventType = "rule.ended"
 	EventMetadataErased  EventType = "metadata.erased"
 	EventPeriodChanged   EventType = "period.changed"
+	EventMandateUpdated  EventType = "mandate.updated"
+	EventRuleUpdated     EventType = "rule.updated"
 	EventPaymentHeld     EventType = "payment.held"
 	EventPaymentReleased EventType = "payment.released"
 	EventPaymentExpired  EventType = "payment.expired"
@@ -222,6 +229,7 @@ const (
 	EventPaymentPending  EventType = "payment.pending"
 	EventPaymentApproved EventType = "payment.approved"
 	EventPaymentRaised   EventType = "payment.raised"
+	EventPaymentLowered  EventType = "payment.lowered"
 )
 
 // The values of State, as in account.update.
@@ -253,6 +261,8 @@ const (
 	UserPermissionForce    = "force"
 	UserPermissionTier     = "tier"
 	UserPermissionPeriod   = "period"
+	UserPermissionForcePay = "force_pay"
+	UserPermissionExpire   = "expire"
 )
 
 // The values of Per, as in rule.create.
@@ -282,8 +292,9 @@ var eventTypes = map[EventType]bool{
 	"account.updated": true, "user.created": true, "user.updated": true, "key.created": true,
 	"key.ended": true, "access.changed": true, "mandate.created": true, "mandate.ended": true,
 	"rule.created": true, "rule.ended": true, "metadata.erased": true, "period.changed": true,
-	"payment.held": true, "payment.released": true, "payment.expired": true, "payment.refused": true,
-	"payment.pending": true, "payment.approved": true, "payment.raised": true,
+	"mandate.updated": true, "rule.updated": true, "payment.held": true, "payment.released": true,
+	"payment.expired": true, "payment.refused": true, "payment.pending": true,
+	"payment.approved": true, "payment.raised": true, "payment.lowered": true,
 }
 
 // Event is a change of the ledger. Its Type says which members are set.
@@ -311,16 +322,27 @@ type Event struct {
 	// MetadataErased: true in place of metadata that was erased
 	MetadataErased bool    `json:"metadata_erased,omitempty"`
 	Tier           *string `json:"tier,omitempty"`
-	// Kind: hold, capture, release, refund or raise; omitted for a plain payment
+	// Main: makes it an expiring account, which holds credit of this account
+	Main string `json:"main,omitempty"`
+	// Pays: with main: the payees that the credit can pay
+	Pays      string     `json:"pays,omitempty"`
+	ExpiresAt *time.Time `json:"expires_at,omitempty"`
+	// ExpiresTo: with main: the account that receives what is left
+	ExpiresTo string `json:"expires_to,omitempty"`
+	// Kind: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
 	Kind PaymentKind `json:"kind,omitempty"`
-	// Original: capture, release, refund, raise: id of the original payment
+	// Original: capture, release, refund, raise, lower: id of the original payment
 	Original string `json:"original,omitempty"`
-	// Force: true: a forced refund, which ignores freezes and overdraft limits
+	// Force: true: it ignores freezes and overdraft limits
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
 	// AllCaptures: true: a refund whose original is a hold
 	AllCaptures bool `json:"all_captures,omitempty"`
+	// UseExpiring: true: a payment or hold that spends credit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
+	// Expiring: the unexpired credit of its main account afterwards
+	Expiring *Amount `json:"expiring,omitempty"`
 	// PendingSeq: seq at which the payment became pending approval
 	PendingSeq int64 `json:"pending_seq,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
@@ -386,6 +408,10 @@ type Event struct {
 	WithinSeconds int64 `json:"within_seconds,omitempty"`
 	// ExemptForced: neither count nor refuse forced refunds
 	ExemptForced bool `json:"exempt_forced,omitempty"`
+	// CountsForced: count forced payments and captures, but never refuse or delay them
+	CountsForced bool `json:"counts_forced,omitempty"`
+	// CountsAllTiers: with tier: count payments in every tier, and refuse only in this one
+	CountsAllTiers bool `json:"counts_all_tiers,omitempty"`
 	// Record: seq of the event whose metadata is erased
 	Record int64 `json:"record,omitempty"`
 	// RecordTime: time of that event
@@ -474,7 +500,7 @@ type BatchItem struct {
 	Metadata Metadata `json:"metadata,omitempty"`
 	// Refund: id of a posted payment to refund; default amount: all that is not yet refunded
 	Refund string `json:"refund,omitempty"`
-	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+	// Amounts: with an original: an amount for each of its legs, "0" allowed
 	Amounts []*Amount `json:"amounts,omitempty"`
 	// HoldSeconds: create a hold that expires after this many seconds
 	HoldSeconds *int64 `json:"hold_seconds,omitempty"`
@@ -482,7 +508,7 @@ type BatchItem struct {
 	Capture string `json:"capture,omitempty"`
 	// Release: id of a hold to release
 	Release string `json:"release,omitempty"`
-	// Force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
 	Force bool `json:"force,omitempty"`
 	// UpTo: short form: amount is a ceiling; take what the source has
 	UpTo bool `json:"up_to,omitempty"`
@@ -496,6 +522,10 @@ type BatchItem struct {
 	Raise string `json:"raise,omitempty"`
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
+	// Lower: id of a hold: frees amount or amounts of it, and keeps the rest held
+	Lower string `json:"lower,omitempty"`
+	// UseExpiring: short form: spend the expiring credit of debit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
 	// All: a missing Total or amount is meant, and gets no warning. It is not sent
 	All bool `json:"-"`
 }
@@ -560,6 +590,10 @@ type LegResult struct {
 	Captured *Amount `json:"captured,omitempty"`
 	// Refunded: the part that has been refunded; of a hold, from all its captures
 	Refunded *Amount `json:"refunded,omitempty"`
+	// Lowered: the part of a hold that lower has freed
+	Lowered *Amount `json:"lowered,omitempty"`
+	// Excess: the part of captured that forced captures took beyond the hold
+	Excess *Amount `json:"excess,omitempty"`
 }
 
 // Approval is the approvals that one rule requires, and the users who gave them.
@@ -880,6 +914,18 @@ type Account struct {
 	OpenedSeq int64 `json:"opened_seq"`
 	// OpenedAt: ledger time of its opening
 	OpenedAt time.Time `json:"opened_at"`
+	// Main: of an expiring account: the account whose credit it holds
+	Main string `json:"main,omitempty"`
+	// Pays: of an expiring account: the payees that it can pay
+	Pays string `json:"pays,omitempty"`
+	// ExpiresAt: of an expiring account: when it expires
+	ExpiresAt *time.Time `json:"expires_at,omitempty"`
+	// ExpiresTo: of an expiring account: the account that receives what is left
+	ExpiresTo string `json:"expires_to,omitempty"`
+	// Expiring: of a main account: posted - held of its accounts that have not expired
+	Expiring *Amount `json:"expiring,omitempty"`
+	// NextExpiry: of a main account: when the first of that credit expires; null: it has none
+	NextExpiry *time.Time `json:"next_expiry,omitempty"`
 }
 
 // User is a user, with its role, accounts and API keys.
@@ -936,6 +982,8 @@ type Mandate struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation
+	ChangedSeq int64 `json:"changed_seq"`
 }
 
 // Rule is a spending limit on accounts, above which payments are refused or need approval.
@@ -974,22 +1022,32 @@ type Rule struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation
+	ChangedSeq int64 `json:"changed_seq"`
+	// CountsForced: true: it counts forced payments and captures, but never refuses or delays them
+	CountsForced bool `json:"counts_forced,omitempty"`
+	// CountsAllTiers: true: it counts payments in every tier, and refuses only in its own
+	CountsAllTiers bool `json:"counts_all_tiers,omitempty"`
 }
 
 // Payment is a recorded payment of any kind, with its current status.
 type Payment struct {
 	// ID: id of the payment
 	ID string `json:"id"`
-	// Kind: hold, capture, release, refund or raise; omitted for a plain payment
+	// Kind: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
 	Kind PaymentKind `json:"kind,omitempty"`
-	// Original: capture, release, refund, raise: id of the original payment
+	// Original: capture, release, refund, raise, lower: id of the original payment
 	Original string `json:"original,omitempty"`
-	// Force: true: a forced refund, which ignores freezes and overdraft limits
+	// Force: true: it ignores freezes and overdraft limits
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
 	// AllCaptures: true: a refund whose original is a hold
 	AllCaptures bool `json:"all_captures,omitempty"`
+	// UseExpiring: true: a payment or hold that spends credit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
+	// Expiring: the unexpired credit of its main account afterwards
+	Expiring *Amount `json:"expiring,omitempty"`
 	// PendingSeq: seq at which the payment became pending approval
 	PendingSeq int64 `json:"pending_seq,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
@@ -1035,16 +1093,20 @@ type Payment struct {
 type BatchResult struct {
 	// ID: id of the payment
 	ID string `json:"id"`
-	// Kind: hold, capture, release, refund or raise; omitted for a plain payment
+	// Kind: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
 	Kind PaymentKind `json:"kind,omitempty"`
-	// Original: capture, release, refund, raise: id of the original payment
+	// Original: capture, release, refund, raise, lower: id of the original payment
 	Original string `json:"original,omitempty"`
-	// Force: true: a forced refund, which ignores freezes and overdraft limits
+	// Force: true: it ignores freezes and overdraft limits
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
 	// AllCaptures: true: a refund whose original is a hold
 	AllCaptures bool `json:"all_captures,omitempty"`
+	// UseExpiring: true: a payment or hold that spends credit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
+	// Expiring: the unexpired credit of its main account afterwards
+	Expiring *Amount `json:"expiring,omitempty"`
 	// PendingSeq: seq at which the payment became pending approval
 	PendingSeq int64 `json:"pending_seq,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
@@ -1063,7 +1125,7 @@ type BatchResult struct {
 	Replayed bool `json:"replayed"`
 	// Balances: per account: account, posted, held, available; a replay has no held and available
 	Balances []AccountBalance `json:"balances,omitempty"`
-	// Legs: capture, release, refund, raise, or with up_to: per leg: debit, credit, amount, currency
+	// Legs: with an original, up_to or use_expiring: per leg: debit, credit, amount, currency
 	Legs []LegResult `json:"legs,omitempty"`
 }
 
@@ -1091,7 +1153,7 @@ type SimulatedItem struct {
 	Metadata Metadata `json:"metadata,omitempty"`
 	// Refund: id of a posted payment to refund; default amount: all that is not yet refunded
 	Refund string `json:"refund,omitempty"`
-	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+	// Amounts: with an original: an amount for each of its legs, "0" allowed
 	Amounts []*Amount `json:"amounts,omitempty"`
 	// HoldSeconds: create a hold that expires after this many seconds
 	HoldSeconds *int64 `json:"hold_seconds,omitempty"`
@@ -1099,7 +1161,7 @@ type SimulatedItem struct {
 	Capture string `json:"capture,omitempty"`
 	// Release: id of a hold to release
 	Release string `json:"release,omitempty"`
-	// Force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
 	Force bool `json:"force,omitempty"`
 	// UpTo: short form: amount is a ceiling; take what the source has
 	UpTo bool `json:"up_to,omitempty"`
@@ -1113,6 +1175,10 @@ type SimulatedItem struct {
 	Raise string `json:"raise,omitempty"`
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
+	// Lower: id of a hold: frees amount or amounts of it, and keeps the rest held
+	Lower string `json:"lower,omitempty"`
+	// UseExpiring: short form: spend the expiring credit of debit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
 	// All: a missing Total or amount is meant, and gets no warning. It is not sent
 	All bool `json:"-"`
 }
@@ -1141,16 +1207,20 @@ type Simulated struct {
 	Would PaymentStatus `json:"would"`
 	// Error: why it would be refused
 	Error *RPCError `json:"error,omitempty"`
-	// Kind: hold, capture, release, refund or raise; omitted for a plain payment
+	// Kind: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
 	Kind PaymentKind `json:"kind,omitempty"`
-	// Original: capture, release, refund, raise: id of the original payment
+	// Original: capture, release, refund, raise, lower: id of the original payment
 	Original string `json:"original,omitempty"`
-	// Force: true: a forced refund, which ignores freezes and overdraft limits
+	// Force: true: it ignores freezes and overdraft limits
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
 	// AllCaptures: true: a refund whose original is a hold
 	AllCaptures bool `json:"all_captures,omitempty"`
+	// UseExpiring: true: a payment or hold that spends credit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
+	// Expiring: the unexpired credit of its main account afterwards
+	Expiring *Amount `json:"expiring,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
 	Approvals []Approval `json:"approvals,omitempty"`
 	// EndsAt: hold, raise or pending payment: when it expires
@@ -1159,7 +1229,7 @@ type Simulated struct {
 	Replayed bool `json:"replayed"`
 	// Balances: per account: account, posted, held, available; a replay has no held and available
 	Balances []AccountBalance `json:"balances,omitempty"`
-	// Legs: capture, release, refund, raise, or with up_to: per leg: debit, credit, amount, currency
+	// Legs: with an original, up_to or use_expiring: per leg: debit, credit, amount, currency
 	Legs []LegResult `json:"legs,omitempty"`
 }
 
@@ -1223,6 +1293,18 @@ type AccountOpenResult struct {
 	OpenedSeq int64 `json:"opened_seq"`
 	// OpenedAt: ledger time of its opening
 	OpenedAt time.Time `json:"opened_at"`
+	// Main: of an expiring account: the account whose credit it holds
+	Main string `json:"main,omitempty"`
+	// Pays: of an expiring account: the payees that it can pay
+	Pays string `json:"pays,omitempty"`
+	// ExpiresAt: of an expiring account: when it expires
+	ExpiresAt *time.Time `json:"expires_at,omitempty"`
+	// ExpiresTo: of an expiring account: the account that receives what is left
+	ExpiresTo string `json:"expires_to,omitempty"`
+	// Expiring: of a main account: posted - held of its accounts that have not expired
+	Expiring *Amount `json:"expiring,omitempty"`
+	// NextExpiry: of a main account: when the first of that credit expires; null: it has none
+	NextExpiry *time.Time `json:"next_expiry,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1237,16 +1319,20 @@ type AccountOpenResult struct {
 type PaymentCreateResult struct {
 	// ID: id of the payment
 	ID string `json:"id"`
-	// Kind: hold, capture, release, refund or raise; omitted for a plain payment
+	// Kind: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
 	Kind PaymentKind `json:"kind,omitempty"`
-	// Original: capture, release, refund, raise: id of the original payment
+	// Original: capture, release, refund, raise, lower: id of the original payment
 	Original string `json:"original,omitempty"`
-	// Force: true: a forced refund, which ignores freezes and overdraft limits
+	// Force: true: it ignores freezes and overdraft limits
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
 	// AllCaptures: true: a refund whose original is a hold
 	AllCaptures bool `json:"all_captures,omitempty"`
+	// UseExpiring: true: a payment or hold that spends credit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
+	// Expiring: the unexpired credit of its main account afterwards
+	Expiring *Amount `json:"expiring,omitempty"`
 	// PendingSeq: seq at which the payment became pending approval
 	PendingSeq int64 `json:"pending_seq,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
@@ -1265,7 +1351,7 @@ type PaymentCreateResult struct {
 	Replayed bool `json:"replayed"`
 	// Balances: per account: account, posted, held, available; a replay has no held and available
 	Balances []AccountBalance `json:"balances"`
-	// Legs: capture, release, refund, raise, or with up_to: per leg: debit, credit, amount, currency
+	// Legs: with an original, up_to or use_expiring: per leg: debit, credit, amount, currency
 	Legs []LegResult `json:"legs,omitempty"`
 }
 
@@ -1284,8 +1370,8 @@ type ClusterUpgradeResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// AccountUpdateResult is the result of account.update. Changes an account's state, overdraft, metadata
-// or tier; safe to retry.
+// AccountUpdateResult is the result of account.update. Changes an account's state, overdraft,
+// metadata, tier or expiry; safe to retry.
 type AccountUpdateResult struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -1329,6 +1415,18 @@ type AccountUpdateResult struct {
 	OpenedSeq int64 `json:"opened_seq"`
 	// OpenedAt: ledger time of its opening
 	OpenedAt time.Time `json:"opened_at"`
+	// Main: of an expiring account: the account whose credit it holds
+	Main string `json:"main,omitempty"`
+	// Pays: of an expiring account: the payees that it can pay
+	Pays string `json:"pays,omitempty"`
+	// ExpiresAt: of an expiring account: when it expires
+	ExpiresAt *time.Time `json:"expires_at,omitempty"`
+	// ExpiresTo: of an expiring account: the account that receives what is left
+	ExpiresTo string `json:"expires_to,omitempty"`
+	// Expiring: of a main account: posted - held of its accounts that have not expired
+	Expiring *Amount `json:"expiring,omitempty"`
+	// NextExpiry: of a main account: when the first of that credit expires; null: it has none
+	NextExpiry *time.Time `json:"next_expiry,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1514,6 +1612,8 @@ type MandateCreateResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation
+	ChangedSeq int64 `json:"changed_seq"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1556,6 +1656,8 @@ type MandateEndResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation
+	ChangedSeq int64 `json:"changed_seq"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1603,6 +1705,12 @@ type RuleCreateResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation
+	ChangedSeq int64 `json:"changed_seq"`
+	// CountsForced: true: it counts forced payments and captures, but never refuses or delays them
+	CountsForced bool `json:"counts_forced,omitempty"`
+	// CountsAllTiers: true: it counts payments in every tier, and refuses only in its own
+	CountsAllTiers bool `json:"counts_all_tiers,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1649,6 +1757,12 @@ type RuleEndResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation
+	ChangedSeq int64 `json:"changed_seq"`
+	// CountsForced: true: it counts forced payments and captures, but never refuses or delays them
+	CountsForced bool `json:"counts_forced,omitempty"`
+	// CountsAllTiers: true: it counts payments in every tier, and refuses only in its own
+	CountsAllTiers bool `json:"counts_all_tiers,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1691,6 +1805,104 @@ type PeriodSetResult struct {
 	Zone *string `json:"zone,omitempty"`
 	// ZoneSeq: seq of the latest change of the zone; omitted if there never was a zone
 	ZoneSeq int64 `json:"zone_seq,omitempty"`
+	// Seq: sequence number
+	Seq int64 `json:"seq"`
+	// Term: Raft term
+	Term int64 `json:"term"`
+	// Time: ledger time
+	Time time.Time `json:"time"`
+	// Replayed: true if the request changed nothing
+	Replayed bool `json:"replayed"`
+}
+
+// MandateUpdateResult is the result of mandate.update. Changes a mandate's limit or end, and keeps its
+// count; safe to retry.
+type MandateUpdateResult struct {
+	// ID: id of the mandate
+	ID string `json:"id"`
+	// Holder: the user who can pay with the mandate
+	Holder string `json:"holder"`
+	// Debit: accounts to pay from
+	Debit string `json:"debit"`
+	// Credit: accounts to pay to
+	Credit string `json:"credit"`
+	// Currency: the currency that it applies to
+	Currency string `json:"currency,omitempty"`
+	// Max: the spending limit
+	Max *Amount `json:"max,omitempty"`
+	// Per: the period that max applies to; one of payment, day, month, total
+	Per string `json:"per,omitempty"`
+	// Restores: true: what a hold releases returns to the period that counted it
+	Restores bool `json:"restores,omitempty"`
+	// RestoresUnapproved: true: a pending payment that ends unpaid returns to the period that counted it
+	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
+	// Giver: the user who delegated the permission; omitted if an administrator granted it
+	Giver string `json:"giver,omitempty"`
+	// Until: when it expires; null: never
+	Until *time.Time `json:"until"`
+	// Available: the remaining limit; null: no limit
+	Available *Amount `json:"available"`
+	// ResetsAt: when the limit resets; null: never
+	ResetsAt *time.Time `json:"resets_at"`
+	// Ended: true: it is no longer active
+	Ended bool `json:"ended"`
+	// CreatedSeq: seq of its creation
+	CreatedSeq int64 `json:"created_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation
+	ChangedSeq int64 `json:"changed_seq"`
+	// Seq: sequence number
+	Seq int64 `json:"seq"`
+	// Term: Raft term
+	Term int64 `json:"term"`
+	// Time: ledger time
+	Time time.Time `json:"time"`
+	// Replayed: true if the request changed nothing
+	Replayed bool `json:"replayed"`
+}
+
+// RuleUpdateResult is the result of rule.update. Changes a rule's limit, and keeps its counts; safe to
+// retry.
+type RuleUpdateResult struct {
+	// ID: id of the rule
+	ID string `json:"id"`
+	// Debit: accounts to pay from
+	Debit string `json:"debit"`
+	// Credit: accounts to pay to
+	Credit string `json:"credit"`
+	// Currency: the currency that it applies to
+	Currency string `json:"currency"`
+	// Max: the spending limit
+	Max *Amount `json:"max"`
+	// Per: the period that max applies to; one of payment, day, month, total
+	Per string `json:"per"`
+	// Approvers: users who can approve payments above max
+	Approvers []string `json:"approvers,omitempty"`
+	// Need: number of approvals required
+	Need int64 `json:"need,omitempty"`
+	// WithinSeconds: seconds allowed for approval
+	WithinSeconds int64 `json:"within_seconds,omitempty"`
+	// Restores: true: what a hold releases returns to the period that counted it
+	Restores bool `json:"restores,omitempty"`
+	// RestoresUnapproved: true: a pending payment that ends unpaid returns to the period that counted it
+	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
+	// ExemptForced: true: it neither counts nor refuses forced refunds
+	ExemptForced bool `json:"exempt_forced,omitempty"`
+	// Tier: it limits only accounts of this tier; empty: those without one
+	Tier *string `json:"tier,omitempty"`
+	// Available: rule.list with account: the remaining limit of that account
+	Available *Amount `json:"available,omitempty"`
+	// ResetsAt: rule.list with account: when the limit resets; null: never
+	ResetsAt *time.Time `json:"resets_at,omitempty"`
+	// Ended: true: it is no longer active
+	Ended bool `json:"ended"`
+	// CreatedSeq: seq of its creation
+	CreatedSeq int64 `json:"created_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation
+	ChangedSeq int64 `json:"changed_seq"`
+	// CountsForced: true: it counts forced payments and captures, but never refuses or delays them
+	CountsForced bool `json:"counts_forced,omitempty"`
+	// CountsAllTiers: true: it counts payments in every tier, and refuses only in its own
+	CountsAllTiers bool `json:"counts_all_tiers,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1825,6 +2037,18 @@ type AccountGetResult struct {
 	OpenedSeq int64 `json:"opened_seq"`
 	// OpenedAt: ledger time of its opening
 	OpenedAt time.Time `json:"opened_at"`
+	// Main: of an expiring account: the account whose credit it holds
+	Main string `json:"main,omitempty"`
+	// Pays: of an expiring account: the payees that it can pay
+	Pays string `json:"pays,omitempty"`
+	// ExpiresAt: of an expiring account: when it expires
+	ExpiresAt *time.Time `json:"expires_at,omitempty"`
+	// ExpiresTo: of an expiring account: the account that receives what is left
+	ExpiresTo string `json:"expires_to,omitempty"`
+	// Expiring: of a main account: posted - held of its accounts that have not expired
+	Expiring *Amount `json:"expiring,omitempty"`
+	// NextExpiry: of a main account: when the first of that credit expires; null: it has none
+	NextExpiry *time.Time `json:"next_expiry,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1950,16 +2174,20 @@ type PaymentSimulateResult struct {
 type PaymentApproveResult struct {
 	// ID: id of the payment
 	ID string `json:"id"`
-	// Kind: hold, capture, release, refund or raise; omitted for a plain payment
+	// Kind: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
 	Kind PaymentKind `json:"kind,omitempty"`
-	// Original: capture, release, refund, raise: id of the original payment
+	// Original: capture, release, refund, raise, lower: id of the original payment
 	Original string `json:"original,omitempty"`
-	// Force: true: a forced refund, which ignores freezes and overdraft limits
+	// Force: true: it ignores freezes and overdraft limits
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
 	// AllCaptures: true: a refund whose original is a hold
 	AllCaptures bool `json:"all_captures,omitempty"`
+	// UseExpiring: true: a payment or hold that spends credit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
+	// Expiring: the unexpired credit of its main account afterwards
+	Expiring *Amount `json:"expiring,omitempty"`
 	// PendingSeq: seq at which the payment became pending approval
 	PendingSeq int64 `json:"pending_seq,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
@@ -2004,16 +2232,20 @@ type PaymentRejectResult struct {
 type PaymentGetResult struct {
 	// ID: id of the payment
 	ID string `json:"id"`
-	// Kind: hold, capture, release, refund or raise; omitted for a plain payment
+	// Kind: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
 	Kind PaymentKind `json:"kind,omitempty"`
-	// Original: capture, release, refund, raise: id of the original payment
+	// Original: capture, release, refund, raise, lower: id of the original payment
 	Original string `json:"original,omitempty"`
-	// Force: true: a forced refund, which ignores freezes and overdraft limits
+	// Force: true: it ignores freezes and overdraft limits
 	Force bool `json:"force,omitempty"`
 	// Keep: true: a capture that leaves the rest held
 	Keep bool `json:"keep,omitempty"`
 	// AllCaptures: true: a refund whose original is a hold
 	AllCaptures bool `json:"all_captures,omitempty"`
+	// UseExpiring: true: a payment or hold that spends credit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
+	// Expiring: the unexpired credit of its main account afterwards
+	Expiring *Amount `json:"expiring,omitempty"`
 	// PendingSeq: seq at which the payment became pending approval
 	PendingSeq int64 `json:"pending_seq,omitempty"`
 	// Approvals: per rule that required approval: rule, need, by
@@ -2274,6 +2506,14 @@ type AccountOpenParams struct {
 	Metadata Metadata `json:"metadata,omitempty"`
 	// Tier: selects the rules with this tier; default: none
 	Tier *string `json:"tier,omitempty"`
+	// Main: makes it an expiring account, which holds credit of this account
+	Main string `json:"main,omitempty"`
+	// Pays: with main: the payees that the credit can pay
+	Pays string `json:"pays,omitempty"`
+	// ExpiresAt: with main: when the credit expires
+	ExpiresAt time.Time `json:"expires_at,omitempty"`
+	// ExpiresTo: with main: the account that receives what is left
+	ExpiresTo string `json:"expires_to,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2285,8 +2525,9 @@ func (p AccountOpenParams) wire() any {
 	type plain AccountOpenParams
 	return struct {
 		plain
-		Metadata any `json:"metadata,omitempty"`
-	}{plain(p), unlessZero(p.Metadata)}
+		Metadata  any `json:"metadata,omitempty"`
+		ExpiresAt any `json:"expires_at,omitempty"`
+	}{plain(p), unlessZero(p.Metadata), unlessZero(p.ExpiresAt)}
 }
 
 // PaymentCreateParams has the parameters of payment.create. Posts a payment: all its legs or none.
@@ -2313,7 +2554,7 @@ type PaymentCreateParams struct {
 	Metadata Metadata `json:"metadata,omitempty"`
 	// Refund: id of a posted payment to refund; default amount: all that is not yet refunded
 	Refund string `json:"refund,omitempty"`
-	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+	// Amounts: with an original: an amount for each of its legs, "0" allowed
 	Amounts []*Amount `json:"amounts,omitempty"`
 	// HoldSeconds: create a hold that expires after this many seconds
 	HoldSeconds *int64 `json:"hold_seconds,omitempty"`
@@ -2321,7 +2562,7 @@ type PaymentCreateParams struct {
 	Capture string `json:"capture,omitempty"`
 	// Release: id of a hold to release
 	Release string `json:"release,omitempty"`
-	// Force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
 	Force bool `json:"force,omitempty"`
 	// UpTo: short form: amount is a ceiling; take what the source has
 	UpTo bool `json:"up_to,omitempty"`
@@ -2335,6 +2576,10 @@ type PaymentCreateParams struct {
 	Raise string `json:"raise,omitempty"`
 	// AllCaptures: with refund: it names a hold, and refunds from all its captures
 	AllCaptures bool `json:"all_captures,omitempty"`
+	// Lower: id of a hold: frees amount or amounts of it, and keeps the rest held
+	Lower string `json:"lower,omitempty"`
+	// UseExpiring: short form: spend the expiring credit of debit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
 	// All: a missing Total or amount is meant, and gets no warning. It is not sent
 	All bool `json:"-"`
 }
@@ -2365,7 +2610,7 @@ type ClusterUpgradeParams struct {
 }
 
 // AccountUpdateParams has the parameters of account.update. Changes an account's state, overdraft,
-// metadata or tier; safe to retry.
+// metadata, tier or expiry; safe to retry.
 type AccountUpdateParams struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -2379,6 +2624,8 @@ type AccountUpdateParams struct {
 	Metadata Metadata `json:"metadata,omitempty"`
 	// Tier: selects the rules with this tier; empty: none
 	Tier *string `json:"tier,omitempty"`
+	// ExpiresAt: moves the expiry of an account that has not expired yet
+	ExpiresAt time.Time `json:"expires_at,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2390,8 +2637,9 @@ func (p AccountUpdateParams) wire() any {
 	type plain AccountUpdateParams
 	return struct {
 		plain
-		Metadata any `json:"metadata,omitempty"`
-	}{plain(p), unlessZero(p.Metadata)}
+		Metadata  any `json:"metadata,omitempty"`
+		ExpiresAt any `json:"expires_at,omitempty"`
+	}{plain(p), unlessZero(p.Metadata), unlessZero(p.ExpiresAt)}
 }
 
 // UserCreateParams has the parameters of user.create. Creates a user; safe to retry.
@@ -2570,6 +2818,10 @@ type RuleCreateParams struct {
 	Tier *string `json:"tier,omitempty"`
 	// RestoresUnapproved: a pending payment that ends unpaid returns to the period that counted it
 	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
+	// CountsForced: count forced payments and captures, but never refuse or delay them
+	CountsForced *bool `json:"counts_forced,omitempty"`
+	// CountsAllTiers: with tier: count payments in every tier, and refuse only in this one
+	CountsAllTiers bool `json:"counts_all_tiers,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2639,6 +2891,45 @@ func (p PeriodSetParams) wire() any {
 		plain
 		ClosedBefore any `json:"closed_before,omitempty"`
 	}{plain(p), unlessZero(p.ClosedBefore)}
+}
+
+// MandateUpdateParams has the parameters of mandate.update. Changes a mandate's limit or end, and
+// keeps its count; safe to retry.
+type MandateUpdateParams struct {
+	// ID: id of the mandate
+	ID string `json:"id"`
+	// Max: the new limit; what was counted stays counted
+	Max *Amount `json:"max,omitempty"`
+	// Until: when the mandate expires
+	Until time.Time `json:"until,omitempty"`
+	// IfSeq: update only if the mandate has not changed since this seq
+	IfSeq *int64 `json:"if_seq,omitempty"`
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p MandateUpdateParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p MandateUpdateParams) wire() any {
+	type plain MandateUpdateParams
+	return struct {
+		plain
+		Until any `json:"until,omitempty"`
+	}{plain(p), unlessZero(p.Until)}
+}
+
+// RuleUpdateParams has the parameters of rule.update. Changes a rule's limit, and keeps its counts;
+// safe to retry.
+type RuleUpdateParams struct {
+	// ID: id of the rule
+	ID string `json:"id"`
+	// Max: the new limit; what was counted stays counted
+	Max *Amount `json:"max,omitempty"`
+	// CountsForced: count forced payments and captures, but never refuse or delay them
+	CountsForced *bool `json:"counts_forced,omitempty"`
+	// IfSeq: update only if the rule has not changed since this seq
+	IfSeq *int64 `json:"if_seq,omitempty"`
 }
 
 // CurrencyListParams has the parameters of currency.list. Lists currencies, page by page.
@@ -2751,6 +3042,8 @@ type AccountListParams struct {
 	Stale bool `json:"stale,omitempty"`
 	// Final: true: reject a point that the ledger has not reached
 	Final bool `json:"final,omitempty"`
+	// Main: list only the expiring accounts of this account, expired ones too
+	Main string `json:"main,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3123,6 +3416,10 @@ type PayParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+	// UseExpiring: short form: spend the expiring credit of debit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
+	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
+	Force bool `json:"force,omitempty"`
 	// All: a missing Total or amount is meant, and gets no warning. It is not sent
 	All bool `json:"-"`
 
@@ -3154,9 +3451,9 @@ type RefundParams struct {
 	Refund string `json:"refund"`
 	// Amount: short form: minor units
 	Amount *Amount `json:"amount,omitempty"`
-	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+	// Amounts: with an original: an amount for each of its legs, "0" allowed
 	Amounts []*Amount `json:"amounts,omitempty"`
-	// Force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
 	Force bool `json:"force,omitempty"`
 	// Reference: your own identifier, unique among payments
 	Reference string `json:"reference,omitempty"`
@@ -3218,6 +3515,8 @@ type HoldParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+	// UseExpiring: short form: spend the expiring credit of debit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
 	// All: a missing Total or amount is meant, and gets no warning. It is not sent
 	All bool `json:"-"`
 
@@ -3249,7 +3548,7 @@ type CaptureParams struct {
 	Capture string `json:"capture"`
 	// Amount: short form: minor units
 	Amount *Amount `json:"amount,omitempty"`
-	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+	// Amounts: with an original: an amount for each of its legs, "0" allowed
 	Amounts []*Amount `json:"amounts,omitempty"`
 	// Keep: with capture and an amount: the rest stays held
 	Keep bool `json:"keep,omitempty"`
@@ -3289,7 +3588,7 @@ type RaiseParams struct {
 	Raise string `json:"raise"`
 	// Amount: short form: minor units
 	Amount *Amount `json:"amount,omitempty"`
-	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+	// Amounts: with an original: an amount for each of its legs, "0" allowed
 	Amounts []*Amount `json:"amounts,omitempty"`
 	// HoldSeconds: create a hold that expires after this many seconds
 	HoldSeconds *int64 `json:"hold_seconds,omitempty"`
@@ -3351,6 +3650,8 @@ type ReserveParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+	// UseExpiring: short form: spend the expiring credit of debit first
+	UseExpiring bool `json:"use_expiring,omitempty"`
 	// All: a missing Total or amount is meant, and gets no warning. It is not sent
 	All bool `json:"-"`
 
@@ -3382,7 +3683,7 @@ type ReserveMoreParams struct {
 	Raise string `json:"raise"`
 	// Amount: short form: minor units
 	Amount *Amount `json:"amount,omitempty"`
-	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+	// Amounts: with an original: an amount for each of its legs, "0" allowed
 	Amounts []*Amount `json:"amounts,omitempty"`
 	// HoldSeconds: create a hold that expires after this many seconds
 	HoldSeconds *int64 `json:"hold_seconds,omitempty"`
@@ -3414,6 +3715,45 @@ func (p ReserveMoreParams) wire() any {
 	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
+// LowerParams has the parameters of Client.Lower.
+type LowerParams struct {
+	// ID: id of the payment and its idempotency key
+	ID string `json:"id"`
+	// Lower: id of a hold: frees amount or amounts of it, and keeps the rest held
+	Lower string `json:"lower"`
+	// Amount: minor units, over all legs
+	Amount *Amount `json:"amount,omitempty"`
+	// Amounts: with an original: an amount for each of its legs, "0" allowed
+	Amounts []*Amount `json:"amounts,omitempty"`
+	// Reference: your own identifier, unique among payments
+	Reference string `json:"reference,omitempty"`
+	// Metadata: any JSON object, stored as given
+	Metadata Metadata `json:"metadata,omitempty"`
+	// EffectiveAt: the time at which reports by effective time count it
+	EffectiveAt time.Time `json:"effective_at,omitempty"`
+	// ValidUntil: the payment is refused if ledger time is past this time
+	ValidUntil time.Time `json:"valid_until,omitempty"`
+
+	NotLowerParams
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p LowerParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p LowerParams) wire() any {
+	type plain LowerParams
+	p.Amount = neverAll(p.Amount, p.Amounts)
+	return struct {
+		plain
+		Amounts     any `json:"amounts,omitempty"`
+		Metadata    any `json:"metadata,omitempty"`
+		EffectiveAt any `json:"effective_at,omitempty"`
+		ValidUntil  any `json:"valid_until,omitempty"`
+	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
+}
+
 // CaptureAmountParams has the parameters of Client.CaptureAmount.
 type CaptureAmountParams struct {
 	// ID: id of the payment and its idempotency key
@@ -3422,7 +3762,7 @@ type CaptureAmountParams struct {
 	Capture string `json:"capture"`
 	// Amount: minor units, over all legs
 	Amount *Amount `json:"amount,omitempty"`
-	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+	// Amounts: with an original: an amount for each of its legs, "0" allowed
 	Amounts []*Amount `json:"amounts,omitempty"`
 	// Keep: with capture and an amount: the rest stays held
 	Keep bool `json:"keep,omitempty"`
@@ -3434,6 +3774,8 @@ type CaptureAmountParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
+	Force bool `json:"force,omitempty"`
 
 	NotCaptureAmountParams
 }
@@ -3496,9 +3838,9 @@ type RefundAmountParams struct {
 	Refund string `json:"refund"`
 	// Amount: minor units, over all legs
 	Amount *Amount `json:"amount,omitempty"`
-	// Amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+	// Amounts: with an original: an amount for each of its legs, "0" allowed
 	Amounts []*Amount `json:"amounts,omitempty"`
-	// Force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
 	Force bool `json:"force,omitempty"`
 	// Reference: your own identifier, unique among payments
 	Reference string `json:"reference,omitempty"`
@@ -3537,7 +3879,7 @@ type RefundAllParams struct {
 	ID string `json:"id"`
 	// Refund: id of a posted payment to refund; default amount: all that is not yet refunded
 	Refund string `json:"refund"`
-	// Force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
 	Force bool `json:"force,omitempty"`
 	// Reference: your own identifier, unique among payments
 	Reference string `json:"reference,omitempty"`
@@ -3641,6 +3983,7 @@ type NotPayParams struct {
 	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
 	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignLower       foreignLower       `json:"lower,omitempty"`
 	ForeignAmounts     foreignAmounts     `json:"amounts,omitempty"`
 	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
 }
@@ -3652,6 +3995,7 @@ type NotRefundParams struct {
 	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
 	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignLower       foreignLower       `json:"lower,omitempty"`
 	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
 }
 
@@ -3662,6 +4006,7 @@ type NotHoldParams struct {
 	ForeignCapture foreignCapture `json:"capture,omitempty"`
 	ForeignRelease foreignRelease `json:"release,omitempty"`
 	ForeignRaise   foreignRaise   `json:"raise,omitempty"`
+	ForeignLower   foreignLower   `json:"lower,omitempty"`
 	ForeignAmounts foreignAmounts `json:"amounts,omitempty"`
 	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
 }
@@ -3673,6 +4018,7 @@ type NotCaptureParams struct {
 	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
 	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignLower       foreignLower       `json:"lower,omitempty"`
 }
 
 // NotRaiseParams makes json.Unmarshal reject another kind of payment.
@@ -3681,6 +4027,7 @@ type NotRaiseParams struct {
 	ForeignRefund  foreignRefund  `json:"refund,omitempty"`
 	ForeignCapture foreignCapture `json:"capture,omitempty"`
 	ForeignRelease foreignRelease `json:"release,omitempty"`
+	ForeignLower   foreignLower   `json:"lower,omitempty"`
 	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
 }
 
@@ -3691,6 +4038,7 @@ type NotReserveParams struct {
 	ForeignCapture foreignCapture `json:"capture,omitempty"`
 	ForeignRelease foreignRelease `json:"release,omitempty"`
 	ForeignRaise   foreignRaise   `json:"raise,omitempty"`
+	ForeignLower   foreignLower   `json:"lower,omitempty"`
 	ForeignAmounts foreignAmounts `json:"amounts,omitempty"`
 	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
 }
@@ -3701,7 +4049,19 @@ type NotReserveMoreParams struct {
 	ForeignRefund  foreignRefund  `json:"refund,omitempty"`
 	ForeignCapture foreignCapture `json:"capture,omitempty"`
 	ForeignRelease foreignRelease `json:"release,omitempty"`
+	ForeignLower   foreignLower   `json:"lower,omitempty"`
 	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
+}
+
+// NotLowerParams makes json.Unmarshal reject another kind of payment.
+// It is exported only so that go-cmp can compare parameters.
+type NotLowerParams struct {
+	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
+	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
+	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
+	ForeignRelease     foreignRelease     `json:"release,omitempty"`
+	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
 }
 
 // NotCaptureAmountParams makes json.Unmarshal reject another kind of payment.
@@ -3711,6 +4071,7 @@ type NotCaptureAmountParams struct {
 	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
 	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignLower       foreignLower       `json:"lower,omitempty"`
 }
 
 // NotCaptureAllParams makes json.Unmarshal reject another kind of payment.
@@ -3720,6 +4081,7 @@ type NotCaptureAllParams struct {
 	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
 	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignLower       foreignLower       `json:"lower,omitempty"`
 	ForeignAmount      foreignAmount      `json:"amount,omitempty"`
 	ForeignAmounts     foreignAmounts     `json:"amounts,omitempty"`
 	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
@@ -3732,6 +4094,7 @@ type NotRefundAmountParams struct {
 	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
 	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignLower       foreignLower       `json:"lower,omitempty"`
 	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
 }
 
@@ -3742,6 +4105,7 @@ type NotRefundAllParams struct {
 	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
 	ForeignRelease     foreignRelease     `json:"release,omitempty"`
 	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignLower       foreignLower       `json:"lower,omitempty"`
 	ForeignAmount      foreignAmount      `json:"amount,omitempty"`
 	ForeignAmounts     foreignAmounts     `json:"amounts,omitempty"`
 	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
@@ -3754,6 +4118,7 @@ type NotReleaseParams struct {
 	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
 	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
 	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
+	ForeignLower       foreignLower       `json:"lower,omitempty"`
 	ForeignAmount      foreignAmount      `json:"amount,omitempty"`
 	ForeignAmounts     foreignAmounts     `json:"amounts,omitempty"`
 	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
@@ -3787,6 +4152,12 @@ type foreignRaise bool
 
 func (f *foreignRaise) UnmarshalJSON(data []byte) error {
 	return rejectForeign("raise", data, (*bool)(f))
+}
+
+type foreignLower bool
+
+func (f *foreignLower) UnmarshalJSON(data []byte) error {
+	return rejectForeign("lower", data, (*bool)(f))
 }
 
 type foreignAmount bool
@@ -3832,6 +4203,8 @@ func (p PaymentCreateParams) BatchItem() BatchItem {
 		Keep:        p.Keep,
 		Raise:       p.Raise,
 		AllCaptures: p.AllCaptures,
+		Lower:       p.Lower,
+		UseExpiring: p.UseExpiring,
 		All:         p.All,
 	}
 }
@@ -3857,6 +4230,8 @@ func (p PayParams) BatchItem() BatchItem {
 		Metadata:    p.Metadata,
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
+		UseExpiring: p.UseExpiring,
+		Force:       p.Force,
 		All:         p.All,
 	}
 }
@@ -3883,6 +4258,7 @@ func (p HoldParams) BatchItem() BatchItem {
 		Metadata:    p.Metadata,
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
+		UseExpiring: p.UseExpiring,
 		All:         p.All,
 	}
 }
@@ -3929,6 +4305,7 @@ func (p ReserveParams) BatchItem() BatchItem {
 		Metadata:    p.Metadata,
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
+		UseExpiring: p.UseExpiring,
 		All:         p.All,
 	}
 }
@@ -3959,6 +4336,25 @@ func (p ReserveMoreParams) SimulatedItem() SimulatedItem {
 }
 
 // BatchItem returns the payment as an item for Payment.Batch.
+func (p LowerParams) BatchItem() BatchItem {
+	return BatchItem{
+		ID:          unlessForeign(p.ID, p.NotLowerParams),
+		Lower:       p.Lower,
+		Amount:      neverAll(p.Amount, p.Amounts),
+		Amounts:     p.Amounts,
+		Reference:   p.Reference,
+		Metadata:    p.Metadata,
+		EffectiveAt: p.EffectiveAt,
+		ValidUntil:  p.ValidUntil,
+	}
+}
+
+// SimulatedItem returns the payment as an item for Payment.Simulate.
+func (p LowerParams) SimulatedItem() SimulatedItem {
+	return SimulatedItem(p.BatchItem())
+}
+
+// BatchItem returns the payment as an item for Payment.Batch.
 func (p CaptureAmountParams) BatchItem() BatchItem {
 	return BatchItem{
 		ID:          unlessForeign(p.ID, p.NotCaptureAmountParams),
@@ -3970,6 +4366,7 @@ func (p CaptureAmountParams) BatchItem() BatchItem {
 		Metadata:    p.Metadata,
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
+		Force:       p.Force,
 	}
 }
 
@@ -4059,21 +4456,23 @@ func (p ReleaseParams) SimulatedItem() SimulatedItem {
 func unwrap(params any) (value any, t traits, typed bool) {
 	switch p := params.(type) {
 	case PaymentCreateParams:
-		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), Refund: p.Refund, Capture: p.Capture, Release: p.Release, Raise: p.Raise}, true
+		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), Refund: p.Refund, Capture: p.Capture, Release: p.Release, Raise: p.Raise, Lower: p.Lower, UseExpiring: p.UseExpiring}, true
 	case PayParams:
-		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs))}, true
+		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), UseExpiring: p.UseExpiring}, true
 	case RefundParams:
 		return p.wire(), traits{ID: p.ID, Refund: p.Refund}, true
 	case HoldParams:
-		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs))}, true
+		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), UseExpiring: p.UseExpiring}, true
 	case CaptureParams:
 		return p.wire(), traits{ID: p.ID, Capture: p.Capture}, true
 	case RaiseParams:
 		return p.wire(), traits{ID: p.ID, Raise: p.Raise}, true
 	case ReserveParams:
-		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs))}, true
+		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), UseExpiring: p.UseExpiring}, true
 	case ReserveMoreParams:
 		return p.wire(), traits{ID: p.ID, Raise: p.Raise}, true
+	case LowerParams:
+		return p.wire(), traits{ID: p.ID, Lower: p.Lower}, true
 	case CaptureAmountParams:
 		return p.wire(), traits{ID: p.ID, Capture: p.Capture}, true
 	case CaptureAllParams:
@@ -4103,6 +4502,10 @@ func (s *scanner) readPaymentCreateResult(v *PaymentCreateResult) {
 			s.flag(&v.Keep)
 		case "all_captures":
 			s.flag(&v.AllCaptures)
+		case "use_expiring":
+			s.flag(&v.UseExpiring)
+		case "expiring":
+			s.amount(&v.Expiring)
 		case "pending_seq":
 			s.integer(&v.PendingSeq)
 		case "approvals":
@@ -4192,6 +4595,10 @@ func (s *scanner) readLegResult(v *LegResult) {
 			s.amount(&v.Captured)
 		case "refunded":
 			s.amount(&v.Refunded)
+		case "lowered":
+			s.amount(&v.Lowered)
+		case "excess":
+			s.amount(&v.Excess)
 		default:
 			s.skip()
 		}

@@ -34,6 +34,10 @@ func (c *Client) checkOmissions(params any) error {
 		if p.Amount == nil && p.Amounts == nil {
 			return invalid("CaptureAmount needs an amount; to capture everything, use CaptureAll")
 		}
+	case LowerParams:
+		if p.Amount == nil && p.Amounts == nil {
+			return invalid("Lower needs an amount; to free everything, use Release")
+		}
 	case RefundParams:
 		if p.Amount == nil && p.Amounts == nil {
 			c.warn("Refund without an amount refunds everything; use RefundAmount or RefundAll")
@@ -65,7 +69,7 @@ func (c *Client) checkOmissions(params any) error {
 		c.warnIf(p.Role == "" && p.Accounts == nil && p.Frozen == nil && p.Rate == nil && p.May == nil,
 			"user.update"+changesNothing+", or an empty slice to clear May")
 	case AccountUpdateParams:
-		c.warnIf(p.State == "" && p.Overdraft == "" && p.Metadata == nil && p.Tier == nil,
+		c.warnIf(p.State == "" && p.Overdraft == "" && p.Metadata == nil && p.Tier == nil && p.ExpiresAt.IsZero(),
 			"account.update"+changesNothing)
 	case PeriodSetParams:
 		c.warnIf(p.ClosedBefore.IsZero() && p.WindowSeconds == nil && p.FutureSeconds == nil && p.Zone == nil,

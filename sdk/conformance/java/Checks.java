@@ -45,6 +45,7 @@ final class Checks {
     aStoredPaymentIsReplayed(client);
     callbacksMayBlock(client);
     restoringRejectsAnotherKind();
+    releasedConstructorsRemain();
     decimalsAreNeverRounded();
     tasksOfTheCommonPoolMayBlock(client.withTimeout(Duration.ofSeconds(20)));
     callersThatLeaveHoldUpNoOthers(client);
@@ -118,8 +119,17 @@ final class Checks {
     ObjectNode stored = refund.amount(5).toJson();
     equal(stored, new RefundAmountParams(stored).toSimulatedItem().toJson());
     fails(bad, "field refund", () -> new PayParams(stored));
+    fails(bad, "field lower", () -> new PayParams(payment().toJson().put("lower", "x")));
     fails(bad, "field amount", () -> new RefundAllParams(stored));
     fails(bad, "field hold_seconds", () -> new PayParams(payment().toJson().put("hold_seconds", 9)));
+  }
+
+  private static void releasedConstructorsRemain() {
+    BigInteger one = BigInteger.ONE;
+    LegResult leg = new LegResult("a", "b", one, "EUR", null, null, null, null, null, null, null,
+        null, one, BigInteger.TEN);
+    equal(List.of(one, BigInteger.TEN), List.of(leg.captured(), leg.refunded()));
+    equal(true, leg.lowered() == null && leg.excess() == null);
   }
 
   private static void decimalsAreNeverRounded() {

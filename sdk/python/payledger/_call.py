@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from asyncio import Future
 
 PARAMS_BYTES_MAX = (4 << 20) - 256  # the node's message limit, less the envelope
-FOLLOW_UP_LEGS = 64  # a refund, capture or release may have as many legs as any payment
+FOLLOW_UP_LEGS = 64  # the most legs that the ledger can fill in
 ABOUT_A_PAYMENT = ("payment.create", "payment.get", "payment.approve", "payment.reject")
 BOUND_TO_A_CONNECTION = ("session.login", "event.subscribe", "event.unsubscribe")
 _is_method = re.compile(r"[A-Za-z0-9_.]+").fullmatch
@@ -53,7 +53,7 @@ class Call:
             raise (ValueError if isinstance(id_, str) else TypeError)(
                 "id must be a UUID: create one with new_id() and store it before paying")
         self.legs = len(legs) if isinstance(legs, (list, tuple)) else 1
-        if any(map(fields.get, ("refund", "capture", "release", "raise"))):
+        if any(map(fields.get, ("refund", "capture", "release", "raise", "lower", "use_expiring"))):
             self.legs = FOLLOW_UP_LEGS
         self.write = method not in READS
         self.poll = method == "event.list" and fields.get("wait") is True

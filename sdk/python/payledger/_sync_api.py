@@ -76,6 +76,7 @@ class AccountMethods:
         min_seq: int | None = None,
         stale: bool | None = None,
         final: bool | None = None,
+        main: str | None = None,
         timeout: float | None = None,
     ) -> Listing[t.Account, t.AccountListResult]:
         """Lists accounts, page by page.
@@ -90,11 +91,12 @@ class AccountMethods:
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
             final: true: reject a point that the ledger has not reached
+            main: list only the expiring accounts of this account, expired ones too
         """
         fields = present(
             [],
             {"prefix": prefix, "at": at, "effective_before": effective_before, "limit": limit,
-             "cursor": cursor, "min_seq": min_seq, "stale": stale, "final": final})
+             "cursor": cursor, "min_seq": min_seq, "stale": stale, "final": final, "main": main})
         result: Listing[t.Account, t.AccountListResult]
         result = self._client._list("account.list", "accounts", fields, timeout)
         return result
@@ -108,6 +110,10 @@ class AccountMethods:
         overdraft: int | Literal["unlimited"] | None = None,
         metadata: Mapping[str, Any] | None = None,
         tier: str | None = None,
+        main: str | None = None,
+        pays: str | None = None,
+        expires_at: str | datetime | None = None,
+        expires_to: str | None = None,
         timeout: float | None = None,
     ) -> t.AccountOpenResult:
         """Opens an account; safe to retry.
@@ -119,11 +125,16 @@ class AccountMethods:
             overdraft: how far the balance may fall below zero; default "0"
             metadata: any JSON object, stored as given
             tier: selects the rules with this tier; default: none
+            main: makes it an expiring account, which holds credit of this account
+            pays: with main: the payees that the credit can pay
+            expires_at: with main: when the credit expires
+            expires_to: with main: the account that receives what is left
         """
         fields = present(
             ["id", "currency"],
             {"id": id, "currency": currency, "normal": normal, "overdraft": overdraft,
-             "metadata": metadata, "tier": tier})
+             "metadata": metadata, "tier": tier, "main": main, "pays": pays,
+             "expires_at": expires_at, "expires_to": expires_to})
         result: t.AccountOpenResult
         result = self._client._call("account.open", fields, timeout)
         return result
@@ -210,9 +221,10 @@ class AccountMethods:
         if_seq: int | None = None,
         metadata: Mapping[str, Any] | None = None,
         tier: str | None = OMITTED,
+        expires_at: str | datetime | None = OMITTED,
         timeout: float | None = None,
     ) -> t.AccountUpdateResult:
-        """Changes an account's state, overdraft, metadata or tier; safe to retry.
+        """Changes an account's state, overdraft, metadata, tier or expiry; safe to retry.
 
         Args:
             id: id of the account
@@ -221,11 +233,12 @@ class AccountMethods:
             if_seq: update only if the account has not changed since this seq
             metadata: replaces all of its metadata; {} removes it
             tier: selects the rules with this tier; empty: none
+            expires_at: moves the expiry of an account that has not expired yet
         """
         fields = present(
             ["id"],
             {"id": id, "state": state, "overdraft": overdraft, "if_seq": if_seq,
-             "metadata": metadata, "tier": tier})
+             "metadata": metadata, "tier": tier, "expires_at": expires_at})
         result: t.AccountUpdateResult
         result = self._client._call("account.update", fields, timeout)
         return result
@@ -633,6 +646,29 @@ class MandateMethods:
         result = self._client._list("mandate.list", "mandates", fields, timeout)
         return result
 
+    def update(
+        self, *,
+        id: str,
+        max: int | None = OMITTED,
+        until: str | datetime | None = OMITTED,
+        if_seq: int | None = None,
+        timeout: float | None = None,
+    ) -> t.MandateUpdateResult:
+        """Changes a mandate's limit or end, and keeps its count; safe to retry.
+
+        Args:
+            id: id of the mandate
+            max: the new limit; what was counted stays counted
+            until: when the mandate expires
+            if_seq: update only if the mandate has not changed since this seq
+        """
+        fields = present(
+            ["id"],
+            {"id": id, "max": max, "until": until, "if_seq": if_seq})
+        result: t.MandateUpdateResult
+        result = self._client._call("mandate.update", fields, timeout)
+        return result
+
 
 class MetadataMethods:
     def __init__(self, client: Api) -> None:
@@ -725,6 +761,8 @@ class PaymentMethods:
         keep: bool | None = None,
         raise_: str | UUID | None = None,
         all_captures: bool | None = None,
+        lower: str | UUID | None = None,
+        use_expiring: bool | None = OMITTED,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
         """Posts a payment: all its legs or none.
@@ -741,17 +779,20 @@ class PaymentMethods:
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
             refund: id of a posted payment to refund; default amount: all that is not yet refunded
-            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            amounts: with an original: an amount for each of its legs, "0" allowed
             hold_seconds: create a hold that expires after this many seconds
             capture: id of a hold to capture; the remainder is released
             release: id of a hold to release
-            force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+            force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay
+                in may
             up_to: short form: amount is a ceiling; take what the source has
             total: with up_to legs: the exact sum of all legs
             conditions: 1 to 8 tests of accounts that must all pass
             keep: with capture and an amount: the rest stays held
             raise_: id of a hold: adds amounts to it, or extends it by hold_seconds
             all_captures: with refund: it names a hold, and refunds from all its captures
+            lower: id of a hold: frees amount or amounts of it, and keeps the rest held
+            use_expiring: short form: spend the expiring credit of debit first
         """
         fields = present(
             ["id"],
@@ -760,7 +801,8 @@ class PaymentMethods:
              "reference": reference, "metadata": metadata, "refund": refund, "amounts": amounts,
              "hold_seconds": hold_seconds, "capture": capture, "release": release, "force": force,
              "up_to": up_to, "total": total, "conditions": conditions, "keep": keep,
-             "raise": raise_, "all_captures": all_captures})
+             "raise": raise_, "all_captures": all_captures, "lower": lower,
+             "use_expiring": use_expiring})
         result: t.PaymentCreateResult
         result = self._client._call("payment.create", fields, timeout)
         return result
@@ -964,6 +1006,8 @@ class RuleMethods:
         exempt_forced: bool | None = None,
         tier: str | None = None,
         restores_unapproved: bool | None = None,
+        counts_forced: bool | None = None,
+        counts_all_tiers: bool | None = None,
         timeout: float | None = None,
     ) -> t.RuleCreateResult:
         """Sets a spending limit or approval requirement on accounts; safe to retry.
@@ -983,13 +1027,16 @@ class RuleMethods:
             tier: limit only accounts of this tier; empty: those without one
             restores_unapproved: a pending payment that ends unpaid returns to the period that
                 counted it
+            counts_forced: count forced payments and captures, but never refuse or delay them
+            counts_all_tiers: with tier: count payments in every tier, and refuse only in this one
         """
         fields = present(
             ["id", "debit", "currency", "max"],
             {"id": id, "debit": debit, "currency": currency, "max": max, "credit": credit,
              "per": per, "approvers": approvers, "need": need, "within_seconds": within_seconds,
              "restores": restores, "exempt_forced": exempt_forced, "tier": tier,
-             "restores_unapproved": restores_unapproved})
+             "restores_unapproved": restores_unapproved, "counts_forced": counts_forced,
+             "counts_all_tiers": counts_all_tiers})
         result: t.RuleCreateResult
         result = self._client._call("rule.create", fields, timeout)
         return result
@@ -1037,6 +1084,29 @@ class RuleMethods:
         result = self._client._list("rule.list", "rules", fields, timeout)
         return result
 
+    def update(
+        self, *,
+        id: str,
+        max: int | None = OMITTED,
+        counts_forced: bool | None = OMITTED,
+        if_seq: int | None = None,
+        timeout: float | None = None,
+    ) -> t.RuleUpdateResult:
+        """Changes a rule's limit, and keeps its counts; safe to retry.
+
+        Args:
+            id: id of the rule
+            max: the new limit; what was counted stays counted
+            counts_forced: count forced payments and captures, but never refuse or delay them
+            if_seq: update only if the rule has not changed since this seq
+        """
+        fields = present(
+            ["id"],
+            {"id": id, "max": max, "counts_forced": counts_forced, "if_seq": if_seq})
+        result: t.RuleUpdateResult
+        result = self._client._call("rule.update", fields, timeout)
+        return result
+
 
 class UserMethods:
     def __init__(self, client: Api) -> None:
@@ -1049,8 +1119,9 @@ class UserMethods:
         accounts: Sequence[str] | None = OMITTED,
         fingerprint: str | None = None,
         rate: int | None = OMITTED,
-        may: Sequence[
-            Literal["close", "freeze", "unfreeze", "force", "tier", "period"]] | None = None,
+        may: Sequence[Literal[
+            "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay",
+            "expire"]] | None = None,
         timeout: float | None = None,
     ) -> t.UserCreateResult:
         """Creates a user; safe to retry.
@@ -1103,8 +1174,9 @@ class UserMethods:
         frozen: bool | None = OMITTED,
         if_seq: int | None = None,
         rate: int | None = OMITTED,
-        may: Sequence[
-            Literal["close", "freeze", "unfreeze", "force", "tier", "period"]] | None = OMITTED,
+        may: Sequence[Literal[
+            "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay",
+            "expire"]] | None = OMITTED,
         timeout: float | None = None,
     ) -> t.UserUpdateResult:
         """Changes a user's permissions or frozen state; safe to retry.
@@ -1175,6 +1247,8 @@ class Api:
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
         valid_until: str | datetime | None = OMITTED,
+        use_expiring: bool | None = OMITTED,
+        force: bool | None = None,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
         """Posts a payment. It returns only once the payment is posted.
@@ -1193,13 +1267,16 @@ class Api:
             metadata: any JSON object, stored as given
             effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
+            use_expiring: short form: spend the expiring credit of debit first
+            force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay
+                in may
         """
         fields = present(
             ["id"],
             {"id": id, "debit": debit, "credit": credit, "amount": amount, "currency": currency,
              "legs": legs, "up_to": up_to, "total": total, "conditions": conditions,
              "reference": reference, "metadata": metadata, "effective_at": effective_at,
-             "valid_until": valid_until})
+             "valid_until": valid_until, "use_expiring": use_expiring, "force": force})
         result: t.PaymentCreateResult
         result = self._pay("pay", fields, timeout, True)
         return result
@@ -1229,8 +1306,9 @@ class Api:
             id: id of the payment and its idempotency key
             refund: id of a posted payment to refund; default amount: all that is not yet refunded
             amount: short form: minor units
-            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
-            force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+            amounts: with an original: an amount for each of its legs, "0" allowed
+            force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay
+                in may
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
             effective_at: the time at which reports by effective time count it
@@ -1265,6 +1343,7 @@ class Api:
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
         valid_until: str | datetime | None = OMITTED,
+        use_expiring: bool | None = OMITTED,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
         """Reserves money. A replay reports the hold's current status.
@@ -1286,13 +1365,15 @@ class Api:
             metadata: any JSON object, stored as given
             effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
+            use_expiring: short form: spend the expiring credit of debit first
         """
         fields = present(
             ["id", "hold_seconds"],
             {"id": id, "hold_seconds": hold_seconds, "debit": debit, "credit": credit,
              "amount": amount, "currency": currency, "legs": legs, "up_to": up_to, "total": total,
              "conditions": conditions, "reference": reference, "metadata": metadata,
-             "effective_at": effective_at, "valid_until": valid_until})
+             "effective_at": effective_at, "valid_until": valid_until,
+             "use_expiring": use_expiring})
         result: t.PaymentCreateResult
         result = self._pay("hold", fields, timeout, False)
         return result
@@ -1321,7 +1402,7 @@ class Api:
             id: id of the payment and its idempotency key
             capture: id of a hold to capture; the remainder is released
             amount: short form: minor units
-            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            amounts: with an original: an amount for each of its legs, "0" allowed
             keep: with capture and an amount: the rest stays held
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
@@ -1361,7 +1442,7 @@ class Api:
             id: id of the payment and its idempotency key
             raise_: id of a hold: adds amounts to it, or extends it by hold_seconds
             amount: short form: minor units
-            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            amounts: with an original: an amount for each of its legs, "0" allowed
             hold_seconds: create a hold that expires after this many seconds
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
@@ -1394,6 +1475,7 @@ class Api:
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
         valid_until: str | datetime | None = OMITTED,
+        use_expiring: bool | None = OMITTED,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
         """Creates a hold. It fails with hold_ended if the hold of this id has ended.
@@ -1413,13 +1495,15 @@ class Api:
             metadata: any JSON object, stored as given
             effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
+            use_expiring: short form: spend the expiring credit of debit first
         """
         fields = present(
             ["id", "hold_seconds"],
             {"id": id, "hold_seconds": hold_seconds, "debit": debit, "credit": credit,
              "amount": amount, "currency": currency, "legs": legs, "up_to": up_to, "total": total,
              "conditions": conditions, "reference": reference, "metadata": metadata,
-             "effective_at": effective_at, "valid_until": valid_until})
+             "effective_at": effective_at, "valid_until": valid_until,
+             "use_expiring": use_expiring})
         result: t.PaymentCreateResult
         result = self._pay("reserve", fields, timeout, False)
         return result
@@ -1444,7 +1528,7 @@ class Api:
             id: id of the payment and its idempotency key
             raise_: id of a hold: adds amounts to it, or extends it by hold_seconds
             amount: short form: minor units
-            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            amounts: with an original: an amount for each of its legs, "0" allowed
             hold_seconds: create a hold that expires after this many seconds
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
@@ -1461,6 +1545,39 @@ class Api:
         return result
 
     @takes_metadata
+    def lower(
+        self, *,
+        id: str | UUID,
+        lower: str | UUID,
+        amount: int | None = None,
+        amounts: Sequence[int] | None = None,
+        reference: str | None = None,
+        metadata: Mapping[str, Any] | None = None,
+        effective_at: str | datetime | None = None,
+        valid_until: str | datetime | None = OMITTED,
+        timeout: float | None = None,
+    ) -> t.PaymentCreateResult:
+        """Frees part of a hold, which keeps its id and expiry. It needs amount or amounts.
+
+        Args:
+            id: id of the payment and its idempotency key
+            lower: id of a hold: frees amount or amounts of it, and keeps the rest held
+            amount: minor units, over all legs
+            amounts: with an original: an amount for each of its legs, "0" allowed
+            reference: your own identifier, unique among payments
+            metadata: any JSON object, stored as given
+            effective_at: the time at which reports by effective time count it
+            valid_until: the payment is refused if ledger time is past this time
+        """
+        fields = present(
+            ["id", "lower"],
+            {"id": id, "lower": lower, "amount": amount, "amounts": amounts, "reference": reference,
+             "metadata": metadata, "effective_at": effective_at, "valid_until": valid_until})
+        result: t.PaymentCreateResult
+        result = self._pay("lower", fields, timeout, False)
+        return result
+
+    @takes_metadata
     def capture_amount(
         self, *,
         id: str | UUID,
@@ -1472,6 +1589,7 @@ class Api:
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
         valid_until: str | datetime | None = OMITTED,
+        force: bool | None = None,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
         """Posts part of a hold, and releases the rest unless keep is set. It needs amount or
@@ -1481,18 +1599,20 @@ class Api:
             id: id of the payment and its idempotency key
             capture: id of a hold to capture; the remainder is released
             amount: minor units, over all legs
-            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
+            amounts: with an original: an amount for each of its legs, "0" allowed
             keep: with capture and an amount: the rest stays held
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
             effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
+            force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay
+                in may
         """
         fields = present(
             ["id", "capture"],
             {"id": id, "capture": capture, "amount": amount, "amounts": amounts, "keep": keep,
              "reference": reference, "metadata": metadata, "effective_at": effective_at,
-             "valid_until": valid_until})
+             "valid_until": valid_until, "force": force})
         result: t.PaymentCreateResult
         result = self._pay("capture_amount", fields, timeout, True)
         return result
@@ -1547,8 +1667,9 @@ class Api:
             id: id of the payment and its idempotency key
             refund: id of a posted payment to refund
             amount: minor units, over all legs
-            amounts: with refund or capture: an amount for each leg of the original, "0" allowed
-            force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+            amounts: with an original: an amount for each of its legs, "0" allowed
+            force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay
+                in may
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
             effective_at: the time at which reports by effective time count it
@@ -1582,7 +1703,8 @@ class Api:
         Args:
             id: id of the payment and its idempotency key
             refund: id of a posted payment to refund; default amount: all that is not yet refunded
-            force: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+            force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay
+                in may
             reference: your own identifier, unique among payments
             metadata: any JSON object, stored as given
             effective_at: the time at which reports by effective time count it

@@ -4,8 +4,8 @@ VERSION = "0.5.0"
 AMOUNT_NAMES = frozenset([
     'amount', 'amounts', 'asked', 'available', 'captured', 'closing', 'credit_balance',
     'credit_held', 'credits', 'credits_held', 'credits_posted', 'debit_balance', 'debit_held',
-    'debits', 'debits_held', 'debits_posted', 'held', 'max', 'min', 'needed', 'opening',
-    'overdraft', 'posted', 'raised', 'refunded', 'total'
+    'debits', 'debits_held', 'debits_posted', 'excess', 'expiring', 'held', 'lowered', 'max', 'min',
+    'needed', 'opening', 'overdraft', 'posted', 'raised', 'refunded', 'total'
 ])
 READS = frozenset([
     'account.get', 'account.list', 'account.statement', 'account.sum', 'cluster.status',
@@ -18,13 +18,15 @@ NULL_EFFECTS = {
         "total": "each leg of a sweep takes up to its amount",
         "hold_seconds": "no hold is made or extended",
         "up_to": "the amount is not limited to the balance",
+        "use_expiring": "no expiring credit is spent",
         "conditions": "no condition is tested",
         "valid_until": "the payment has no deadline"
     },
     "account.update": {
         "state": "it stays as it is",
         "overdraft": "it stays as it is",
-        "tier": "it stays as it is"
+        "tier": "it stays as it is",
+        "expires_at": "it stays as it is"
     },
     "user.create": {
         "accounts": "the user gets the accounts under its id",
@@ -42,6 +44,14 @@ NULL_EFFECTS = {
     },
     "mandate.create": {
         "until": "the mandate never expires"
+    },
+    "mandate.update": {
+        "max": "it stays as it is",
+        "until": "it stays as it is"
+    },
+    "rule.update": {
+        "max": "it stays as it is",
+        "counts_forced": "it stays as it is"
     },
     "period.set": {
         "closed_before": "it stays as it is",

@@ -49,6 +49,8 @@ def check_fields(name: str, fields: Fields, warn: Callable[[str], None]) -> None
     verb = name.partition("_")[0]
     if name in ("refund_amount", "capture_amount"):
         raise TypeError(f"{name} needs an amount; to {verb} everything, use {verb}_all")
+    if name == "lower":
+        raise TypeError("lower needs an amount; to free everything, use release")
     if name in ("refund", "capture"):
         warn(f"{name} without an amount {verb}s everything; use {verb}_amount or {verb}_all")
 

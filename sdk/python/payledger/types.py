@@ -7,11 +7,11 @@ from typing import Any, Dict, List, Literal, Mapping, Sequence, TypedDict, Union
 from uuid import UUID
 
 
-PaymentKind = Literal["hold", "capture", "release", "refund", "raise"]
+PaymentKind = Literal["hold", "capture", "release", "refund", "raise", "lower", "expiry"]
 
 
 PaymentStatus = Literal[
-    "posted", "pending", "refused", "held", "captured", "released", "expired", "raised"]
+    "posted", "pending", "refused", "held", "captured", "released", "expired", "raised", "lowered"]
 
 
 ClockState = Literal["none", "sure", "held", "guess"]
@@ -29,8 +29,9 @@ ErrorCode = Literal[
     "reference_conflict", "payment_expired", "overflow", "insufficient_funds", "batch_aborted",
     "payment_not_found", "original_differs", "hold_ended", "exceeds_original", "account_frozen",
     "account_closed", "limit_exceeded", "approval_needed", "not_approved", "condition_failed",
-    "period_closed", "too_far_ahead", "overloaded", "no_leader", "leadership_lost", "storage_full",
-    "shutting_down", "read_timeout", "unknown", "internal", "not_now", "not_supported_yet"]
+    "period_closed", "too_far_ahead", "account_expired", "overloaded", "no_leader",
+    "leadership_lost", "storage_full", "shutting_down", "read_timeout", "unknown", "internal",
+    "not_now", "not_supported_yet"]
 
 
 class _Leg(TypedDict):
@@ -92,7 +93,7 @@ class BatchItem(_BatchItem, _BatchItemWords, total=False):
     metadata: Mapping[str, Any]
     #: id of a posted payment to refund; default amount: all that is not yet refunded
     refund: str | UUID
-    #: with refund or capture: an amount for each leg of the original, "0" allowed
+    #: with an original: an amount for each of its legs, "0" allowed
     amounts: Sequence[int]
     #: create a hold that expires after this many seconds
     hold_seconds: int
@@ -100,7 +101,7 @@ class BatchItem(_BatchItem, _BatchItemWords, total=False):
     capture: str | UUID
     #: id of a hold to release
     release: str | UUID
-    #: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+    #: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
     force: bool
     #: short form: amount is a ceiling; take what the source has
     up_to: bool
@@ -112,6 +113,10 @@ class BatchItem(_BatchItem, _BatchItemWords, total=False):
     keep: bool
     #: with refund: it names a hold, and refunds from all its captures
     all_captures: bool
+    #: id of a hold: frees amount or amounts of it, and keeps the rest held
+    lower: str | UUID
+    #: short form: spend the expiring credit of debit first
+    use_expiring: bool
 
 
 class _AccountBalance(TypedDict):
@@ -160,6 +165,10 @@ class LegResult(_LegResult, total=False):
     captured: int
     #: the part that has been refunded; of a hold, from all its captures
     refunded: int
+    #: the part of a hold that lower has freed
+    lowered: int
+    #: the part of captured that forced captures took beyond the hold
+    excess: int
 
 
 class Approval(TypedDict):
@@ -475,6 +484,18 @@ class Account(_Account, total=False):
     metadata: Dict[str, Any]
     #: true in place of metadata that was erased
     metadata_erased: bool
+    #: of an expiring account: the account whose credit it holds
+    main: str
+    #: of an expiring account: the payees that it can pay
+    pays: str
+    #: of an expiring account: when it expires
+    expires_at: str
+    #: of an expiring account: the account that receives what is left
+    expires_to: str
+    #: of a main account: posted - held of its accounts that have not expired
+    expiring: int
+    #: of a main account: when the first of that credit expires; null: it has none
+    next_expiry: str | None
 
 
 class _User(TypedDict):
@@ -496,7 +517,8 @@ class _User(TypedDict):
 
 class User(_User, total=False):
     #: further permissions; omitted if there are none
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
+    may: List[Literal[
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -520,6 +542,8 @@ class _Mandate(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
+    #: seq of its latest update, or of its creation
+    changed_seq: int
 
 
 class Mandate(_Mandate, total=False):
@@ -554,6 +578,8 @@ class _Rule(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
+    #: seq of its latest update, or of its creation
+    changed_seq: int
 
 
 class Rule(_Rule, total=False):
@@ -575,6 +601,10 @@ class Rule(_Rule, total=False):
     available: int
     #: rule.list with account: when the limit resets; null: never
     resets_at: str | None
+    #: true: it counts forced payments and captures, but never refuses or delays them
+    counts_forced: bool
+    #: true: it counts payments in every tier, and refuses only in its own
+    counts_all_tiers: bool
 
 
 class _Payment(TypedDict):
@@ -594,16 +624,20 @@ class _Payment(TypedDict):
 
 
 class Payment(_Payment, total=False):
-    #: hold, capture, release, refund or raise; omitted for a plain payment
+    #: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund, raise: id of the original payment
+    #: capture, release, refund, raise, lower: id of the original payment
     original: str
-    #: true: a forced refund, which ignores freezes and overdraft limits
+    #: true: it ignores freezes and overdraft limits
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
     #: true: a refund whose original is a hold
     all_captures: bool
+    #: true: a payment or hold that spends credit first
+    use_expiring: bool
+    #: the unexpired credit of its main account afterwards
+    expiring: int
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
@@ -650,16 +684,20 @@ class _BatchResult(TypedDict):
 
 
 class BatchResult(_BatchResult, total=False):
-    #: hold, capture, release, refund or raise; omitted for a plain payment
+    #: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund, raise: id of the original payment
+    #: capture, release, refund, raise, lower: id of the original payment
     original: str
-    #: true: a forced refund, which ignores freezes and overdraft limits
+    #: true: it ignores freezes and overdraft limits
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
     #: true: a refund whose original is a hold
     all_captures: bool
+    #: true: a payment or hold that spends credit first
+    use_expiring: bool
+    #: the unexpired credit of its main account afterwards
+    expiring: int
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
@@ -668,7 +706,7 @@ class BatchResult(_BatchResult, total=False):
     ends_at: str
     #: per account: account, posted, held, available; a replay has no held and available
     balances: List[AccountBalance]
-    #: capture, release, refund, raise, or with up_to: per leg: debit, credit, amount, currency
+    #: with an original, up_to or use_expiring: per leg: debit, credit, amount, currency
     legs: List[LegResult]
 
 
@@ -698,7 +736,7 @@ class SimulatedItem(TypedDict, _SimulatedItemWords, total=False):
     metadata: Mapping[str, Any]
     #: id of a posted payment to refund; default amount: all that is not yet refunded
     refund: str | UUID
-    #: with refund or capture: an amount for each leg of the original, "0" allowed
+    #: with an original: an amount for each of its legs, "0" allowed
     amounts: Sequence[int]
     #: create a hold that expires after this many seconds
     hold_seconds: int
@@ -706,7 +744,7 @@ class SimulatedItem(TypedDict, _SimulatedItemWords, total=False):
     capture: str | UUID
     #: id of a hold to release
     release: str | UUID
-    #: with refund: ignore freezes and overdraft limits; needs admin, or force in may
+    #: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
     force: bool
     #: short form: amount is a ceiling; take what the source has
     up_to: bool
@@ -718,6 +756,10 @@ class SimulatedItem(TypedDict, _SimulatedItemWords, total=False):
     keep: bool
     #: with refund: it names a hold, and refunds from all its captures
     all_captures: bool
+    #: id of a hold: frees amount or amounts of it, and keeps the rest held
+    lower: str | UUID
+    #: short form: spend the expiring credit of debit first
+    use_expiring: bool
 
 
 class _Simulated(TypedDict):
@@ -730,23 +772,27 @@ class _Simulated(TypedDict):
 class Simulated(_Simulated, total=False):
     #: why it would be refused
     error: RpcError
-    #: hold, capture, release, refund or raise; omitted for a plain payment
+    #: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund, raise: id of the original payment
+    #: capture, release, refund, raise, lower: id of the original payment
     original: str
-    #: true: a forced refund, which ignores freezes and overdraft limits
+    #: true: it ignores freezes and overdraft limits
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
     #: true: a refund whose original is a hold
     all_captures: bool
+    #: true: a payment or hold that spends credit first
+    use_expiring: bool
+    #: the unexpired credit of its main account afterwards
+    expiring: int
     #: per rule that required approval: rule, need, by
     approvals: List[Approval]
     #: hold, raise or pending payment: when it expires
     ends_at: str
     #: per account: account, posted, held, available; a replay has no held and available
     balances: List[AccountBalance]
-    #: capture, release, refund, raise, or with up_to: per leg: debit, credit, amount, currency
+    #: with an original, up_to or use_expiring: per leg: debit, credit, amount, currency
     legs: List[LegResult]
 
 
@@ -754,8 +800,8 @@ EventType = Literal[
     "currency.created", "account.opened", "payment.posted", "cluster.upgraded", "account.updated",
     "user.created", "user.updated", "key.created", "key.ended", "access.changed", "mandate.created",
     "mandate.ended", "rule.created", "rule.ended", "metadata.erased", "period.changed",
-    "payment.held", "payment.released", "payment.expired", "payment.refused", "payment.pending",
-    "payment.approved", "payment.raised"]
+    "mandate.updated", "rule.updated", "payment.held", "payment.released", "payment.expired",
+    "payment.refused", "payment.pending", "payment.approved", "payment.raised", "payment.lowered"]
 
 
 class _CurrencyCreatedEvent(TypedDict):
@@ -808,6 +854,14 @@ class AccountOpenedEvent(_AccountOpenedEvent, total=False):
     metadata_erased: bool
     #: selects the rules with this tier; default: none
     tier: str
+    #: makes it an expiring account, which holds credit of this account
+    main: str
+    #: with main: the payees that the credit can pay
+    pays: str
+    #: with main: when the credit expires
+    expires_at: str
+    #: with main: the account that receives what is left
+    expires_to: str
     #: the user who sent the request
     by: str
 
@@ -818,7 +872,7 @@ class _PaymentEvent(TypedDict):
     #: what happened
     type: Literal[
         "payment.posted", "payment.held", "payment.released", "payment.expired", "payment.refused",
-        "payment.pending", "payment.approved", "payment.raised"]
+        "payment.pending", "payment.approved", "payment.raised", "payment.lowered"]
     #: id of the payment
     id: str
     #: posted, refused or pending; for a hold: held, captured, released, expired
@@ -835,16 +889,20 @@ class _PaymentEvent(TypedDict):
 
 
 class PaymentEvent(_PaymentEvent, total=False):
-    #: hold, capture, release, refund or raise; omitted for a plain payment
+    #: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund, raise: id of the original payment
+    #: capture, release, refund, raise, lower: id of the original payment
     original: str
-    #: true: a forced refund, which ignores freezes and overdraft limits
+    #: true: it ignores freezes and overdraft limits
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
     #: true: a refund whose original is a hold
     all_captures: bool
+    #: true: a payment or hold that spends credit first
+    use_expiring: bool
+    #: the unexpired credit of its main account afterwards
+    expiring: int
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
@@ -919,6 +977,8 @@ class AccountUpdatedEvent(_AccountUpdatedEvent, total=False):
     metadata_erased: bool
     #: selects the rules with this tier; empty: none
     tier: str
+    #: moves the expiry of an account that has not expired yet
+    expires_at: str
     #: the user who sent the request
     by: str
 
@@ -948,7 +1008,8 @@ class UserCreatedEvent(_UserCreatedEvent, total=False):
     #: requests per second at each node; 0: no limit
     rate: int
     #: further permissions; all but period need the role pay
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
+    may: List[Literal[
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
     #: the user who sent the request
     by: str
 
@@ -978,7 +1039,8 @@ class UserUpdatedEvent(_UserUpdatedEvent, total=False):
     #: requests per second at each node; 0: no limit
     rate: int
     #: replaces the further permissions; empty: none
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
+    may: List[Literal[
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
     #: the user who sent the request
     by: str
 
@@ -1147,6 +1209,10 @@ class RuleCreatedEvent(_RuleCreatedEvent, total=False):
     tier: str
     #: a pending payment that ends unpaid returns to the period that counted it
     restores_unapproved: bool
+    #: count forced payments and captures, but never refuse or delay them
+    counts_forced: bool
+    #: with tier: count payments in every tier, and refuse only in this one
+    counts_all_tiers: bool
     #: the user who sent the request
     by: str
 
@@ -1219,11 +1285,59 @@ class PeriodChangedEvent(_PeriodChangedEvent, total=False):
     by: str
 
 
+class _MandateUpdatedEvent(TypedDict):
+    #: continues after this event
+    cursor: str
+    #: what happened
+    type: Literal["mandate.updated"]
+    #: id of the mandate
+    id: str
+    #: sequence number
+    seq: int
+    #: Raft term
+    term: int
+    #: ledger time
+    time: str
+
+
+class MandateUpdatedEvent(_MandateUpdatedEvent, total=False):
+    #: the new limit; what was counted stays counted
+    max: int
+    #: when the mandate expires
+    until: str
+    #: the user who sent the request
+    by: str
+
+
+class _RuleUpdatedEvent(TypedDict):
+    #: continues after this event
+    cursor: str
+    #: what happened
+    type: Literal["rule.updated"]
+    #: id of the rule
+    id: str
+    #: sequence number
+    seq: int
+    #: Raft term
+    term: int
+    #: ledger time
+    time: str
+
+
+class RuleUpdatedEvent(_RuleUpdatedEvent, total=False):
+    #: the new limit; what was counted stays counted
+    max: int
+    #: count forced payments and captures, but never refuse or delay them
+    counts_forced: bool
+    #: the user who sent the request
+    by: str
+
+
 Event = Union[
     CurrencyCreatedEvent, AccountOpenedEvent, PaymentEvent, ClusterUpgradedEvent,
     AccountUpdatedEvent, UserCreatedEvent, UserUpdatedEvent, KeyCreatedEvent, KeyEndedEvent,
     AccessChangedEvent, MandateCreatedEvent, MandateEndedEvent, RuleCreatedEvent, RuleEndedEvent,
-    MetadataErasedEvent, PeriodChangedEvent]
+    MetadataErasedEvent, PeriodChangedEvent, MandateUpdatedEvent, RuleUpdatedEvent]
 
 
 class CurrencyCreateResult(TypedDict):
@@ -1295,6 +1409,18 @@ class AccountOpenResult(_AccountOpenResult, total=False):
     metadata: Dict[str, Any]
     #: true in place of metadata that was erased
     metadata_erased: bool
+    #: of an expiring account: the account whose credit it holds
+    main: str
+    #: of an expiring account: the payees that it can pay
+    pays: str
+    #: of an expiring account: when it expires
+    expires_at: str
+    #: of an expiring account: the account that receives what is left
+    expires_to: str
+    #: of a main account: posted - held of its accounts that have not expired
+    expiring: int
+    #: of a main account: when the first of that credit expires; null: it has none
+    next_expiry: str | None
 
 
 class _PaymentCreateResult(TypedDict):
@@ -1315,23 +1441,27 @@ class _PaymentCreateResult(TypedDict):
 
 
 class PaymentCreateResult(_PaymentCreateResult, total=False):
-    #: hold, capture, release, refund or raise; omitted for a plain payment
+    #: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund, raise: id of the original payment
+    #: capture, release, refund, raise, lower: id of the original payment
     original: str
-    #: true: a forced refund, which ignores freezes and overdraft limits
+    #: true: it ignores freezes and overdraft limits
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
     #: true: a refund whose original is a hold
     all_captures: bool
+    #: true: a payment or hold that spends credit first
+    use_expiring: bool
+    #: the unexpired credit of its main account afterwards
+    expiring: int
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
     approvals: List[Approval]
     #: hold, raise or pending payment: when it expires
     ends_at: str
-    #: capture, release, refund, raise, or with up_to: per leg: debit, credit, amount, currency
+    #: with an original, up_to or use_expiring: per leg: debit, credit, amount, currency
     legs: List[LegResult]
 
 
@@ -1402,6 +1532,18 @@ class AccountUpdateResult(_AccountUpdateResult, total=False):
     metadata: Dict[str, Any]
     #: true in place of metadata that was erased
     metadata_erased: bool
+    #: of an expiring account: the account whose credit it holds
+    main: str
+    #: of an expiring account: the payees that it can pay
+    pays: str
+    #: of an expiring account: when it expires
+    expires_at: str
+    #: of an expiring account: the account that receives what is left
+    expires_to: str
+    #: of a main account: posted - held of its accounts that have not expired
+    expiring: int
+    #: of a main account: when the first of that credit expires; null: it has none
+    next_expiry: str | None
 
 
 class _UserCreateResult(TypedDict):
@@ -1431,7 +1573,8 @@ class _UserCreateResult(TypedDict):
 
 class UserCreateResult(_UserCreateResult, total=False):
     #: further permissions; omitted if there are none
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
+    may: List[Literal[
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1463,7 +1606,8 @@ class _UserUpdateResult(TypedDict):
 
 class UserUpdateResult(_UserUpdateResult, total=False):
     #: further permissions; omitted if there are none
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
+    may: List[Literal[
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1495,7 +1639,8 @@ class _KeyCreateResult(TypedDict):
 
 class KeyCreateResult(_KeyCreateResult, total=False):
     #: further permissions; omitted if there are none
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
+    may: List[Literal[
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1527,7 +1672,8 @@ class _KeyEndResult(TypedDict):
 
 class KeyEndResult(_KeyEndResult, total=False):
     #: further permissions; omitted if there are none
-    may: List[Literal["close", "freeze", "unfreeze", "force", "tier", "period"]]
+    may: List[Literal[
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1570,6 +1716,8 @@ class _MandateCreateResult(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
+    #: seq of its latest update, or of its creation
+    changed_seq: int
     #: sequence number
     seq: int
     #: Raft term
@@ -1614,6 +1762,8 @@ class _MandateEndResult(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
+    #: seq of its latest update, or of its creation
+    changed_seq: int
     #: sequence number
     seq: int
     #: Raft term
@@ -1656,6 +1806,8 @@ class _RuleCreateResult(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
+    #: seq of its latest update, or of its creation
+    changed_seq: int
     #: sequence number
     seq: int
     #: Raft term
@@ -1685,6 +1837,10 @@ class RuleCreateResult(_RuleCreateResult, total=False):
     available: int
     #: rule.list with account: when the limit resets; null: never
     resets_at: str | None
+    #: true: it counts forced payments and captures, but never refuses or delays them
+    counts_forced: bool
+    #: true: it counts payments in every tier, and refuses only in its own
+    counts_all_tiers: bool
 
 
 class _RuleEndResult(TypedDict):
@@ -1704,6 +1860,8 @@ class _RuleEndResult(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
+    #: seq of its latest update, or of its creation
+    changed_seq: int
     #: sequence number
     seq: int
     #: Raft term
@@ -1733,6 +1891,10 @@ class RuleEndResult(_RuleEndResult, total=False):
     available: int
     #: rule.list with account: when the limit resets; null: never
     resets_at: str | None
+    #: true: it counts forced payments and captures, but never refuses or delays them
+    counts_forced: bool
+    #: true: it counts payments in every tier, and refuses only in its own
+    counts_all_tiers: bool
 
 
 class MetadataEraseResult(TypedDict):
@@ -1774,6 +1936,106 @@ class PeriodSetResult(_PeriodSetResult, total=False):
     zone: str
     #: seq of the latest change of the zone; omitted if there never was a zone
     zone_seq: int
+
+
+class _MandateUpdateResult(TypedDict):
+    #: id of the mandate
+    id: str
+    #: the user who can pay with the mandate
+    holder: str
+    #: accounts to pay from
+    debit: str
+    #: accounts to pay to
+    credit: str
+    #: when it expires; null: never
+    until: str | None
+    #: the remaining limit; null: no limit
+    available: int | None
+    #: when the limit resets; null: never
+    resets_at: str | None
+    #: true: it is no longer active
+    ended: bool
+    #: seq of its creation
+    created_seq: int
+    #: seq of its latest update, or of its creation
+    changed_seq: int
+    #: sequence number
+    seq: int
+    #: Raft term
+    term: int
+    #: ledger time
+    time: str
+    #: true if the request changed nothing
+    replayed: bool
+
+
+class MandateUpdateResult(_MandateUpdateResult, total=False):
+    #: the currency that it applies to
+    currency: str
+    #: the spending limit
+    max: int
+    #: the period that max applies to
+    per: Literal["payment", "day", "month", "total"]
+    #: true: what a hold releases returns to the period that counted it
+    restores: bool
+    #: true: a pending payment that ends unpaid returns to the period that counted it
+    restores_unapproved: bool
+    #: the user who delegated the permission; omitted if an administrator granted it
+    giver: str
+
+
+class _RuleUpdateResult(TypedDict):
+    #: id of the rule
+    id: str
+    #: accounts to pay from
+    debit: str
+    #: accounts to pay to
+    credit: str
+    #: the currency that it applies to
+    currency: str
+    #: the spending limit
+    max: int
+    #: the period that max applies to
+    per: Literal["payment", "day", "month", "total"]
+    #: true: it is no longer active
+    ended: bool
+    #: seq of its creation
+    created_seq: int
+    #: seq of its latest update, or of its creation
+    changed_seq: int
+    #: sequence number
+    seq: int
+    #: Raft term
+    term: int
+    #: ledger time
+    time: str
+    #: true if the request changed nothing
+    replayed: bool
+
+
+class RuleUpdateResult(_RuleUpdateResult, total=False):
+    #: users who can approve payments above max
+    approvers: List[str]
+    #: number of approvals required
+    need: int
+    #: seconds allowed for approval
+    within_seconds: int
+    #: true: what a hold releases returns to the period that counted it
+    restores: bool
+    #: true: a pending payment that ends unpaid returns to the period that counted it
+    restores_unapproved: bool
+    #: true: it neither counts nor refuses forced refunds
+    exempt_forced: bool
+    #: it limits only accounts of this tier; empty: those without one
+    tier: str
+    #: rule.list with account: the remaining limit of that account
+    available: int
+    #: rule.list with account: when the limit resets; null: never
+    resets_at: str | None
+    #: true: it counts forced payments and captures, but never refuses or delays them
+    counts_forced: bool
+    #: true: it counts payments in every tier, and refuses only in its own
+    counts_all_tiers: bool
 
 
 class CurrencyListResult(TypedDict):
@@ -1904,6 +2166,18 @@ class AccountGetResult(_AccountGetResult, total=False):
     metadata: Dict[str, Any]
     #: true in place of metadata that was erased
     metadata_erased: bool
+    #: of an expiring account: the account whose credit it holds
+    main: str
+    #: of an expiring account: the payees that it can pay
+    pays: str
+    #: of an expiring account: when it expires
+    expires_at: str
+    #: of an expiring account: the account that receives what is left
+    expires_to: str
+    #: of a main account: posted - held of its accounts that have not expired
+    expiring: int
+    #: of a main account: when the first of that credit expires; null: it has none
+    next_expiry: str | None
     #: true: a point is not reached or a period is open, so the result can change
     provisional: bool
     #: with provisional: the reason, for people
@@ -2037,16 +2311,20 @@ class _PaymentApproveResult(TypedDict):
 
 
 class PaymentApproveResult(_PaymentApproveResult, total=False):
-    #: hold, capture, release, refund or raise; omitted for a plain payment
+    #: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund, raise: id of the original payment
+    #: capture, release, refund, raise, lower: id of the original payment
     original: str
-    #: true: a forced refund, which ignores freezes and overdraft limits
+    #: true: it ignores freezes and overdraft limits
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
     #: true: a refund whose original is a hold
     all_captures: bool
+    #: true: a payment or hold that spends credit first
+    use_expiring: bool
+    #: the unexpired credit of its main account afterwards
+    expiring: int
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by
@@ -2091,16 +2369,20 @@ class _PaymentGetResult(TypedDict):
 
 
 class PaymentGetResult(_PaymentGetResult, total=False):
-    #: hold, capture, release, refund or raise; omitted for a plain payment
+    #: hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
     kind: PaymentKind
-    #: capture, release, refund, raise: id of the original payment
+    #: capture, release, refund, raise, lower: id of the original payment
     original: str
-    #: true: a forced refund, which ignores freezes and overdraft limits
+    #: true: it ignores freezes and overdraft limits
     force: bool
     #: true: a capture that leaves the rest held
     keep: bool
     #: true: a refund whose original is a hold
     all_captures: bool
+    #: true: a payment or hold that spends credit first
+    use_expiring: bool
+    #: the unexpired credit of its main account afterwards
+    expiring: int
     #: seq at which the payment became pending approval
     pending_seq: int
     #: per rule that required approval: rule, need, by

@@ -8,7 +8,8 @@ import type { Fields } from './json.js'
 import type { RpcError } from './transport.js'
 
 const PARAMS_BYTES_MAX = (4 << 20) - 256 // the node's message limit, less the envelope
-const FOLLOW_UP_LEGS = 64 // a refund, capture or release may have as many legs as any payment
+const FOLLOW_UP_LEGS = 64 // the most legs that the ledger can fill in
+const FILLED_IN = ['refund', 'capture', 'release', 'raise', 'lower', 'use_expiring']
 const ABOUT_A_PAYMENT = /^payment\.(create|get|approve|reject)$/
 
 export class Call {
@@ -46,7 +47,7 @@ export class Call {
     if (this.bytes > PARAMS_BYTES_MAX) {
       throw new RangeError(`${method} has ${this.bytes} bytes of parameters; the limit is 4 MiB`)
     }
-    this.legs = fields.refund ?? fields.capture ?? fields.release ?? fields.raise ? FOLLOW_UP_LEGS
+    this.legs = FILLED_IN.some((name) => fields[name]) ? FOLLOW_UP_LEGS
       : Array.isArray(legs) ? legs.length : 1
     this.id = typeof id === 'string' && ABOUT_A_PAYMENT.test(method) ? id : undefined
     this.write = !READS.has(method)

@@ -47,6 +47,9 @@ export function checkFields(name: string, fields: Fields, warner: Warner): void 
     const verb = name.replace('Amount', '')
     throw new TypeError(`${name} needs an amount; to ${verb} everything, use ${verb}All`)
   }
+  if (name === 'lower') {
+    throw new TypeError('lower needs an amount; to free everything, use release')
+  }
   if (name === 'refund' || name === 'capture') {
     warner.warn(`${name} without an amount ${name}s everything; use ${name}Amount or ${name}All`)
   }

@@ -59,6 +59,12 @@ export abstract class Api {
     return this.wrap('reserveMore', params, options)
   }
 
+  /** Frees part of a hold, which keeps its id and expiry. It needs amount or amounts. */
+  lower(params: t.LowerParams, options?: CallOptions):
+  Promise<t.PaymentCreateResult> {
+    return this.wrap('lower', params, options)
+  }
+
   /** Posts part of a hold, and releases the rest unless keep is set. It needs amount or amounts. */
   captureAmount(params: t.CaptureAmountParams, options?: CallOptions):
   Promise<t.PaymentCreateResult> {
@@ -117,7 +123,7 @@ export abstract class Api {
     sum: (params: t.AccountSumParams, options?: CallOptions):
     Promise<t.AccountSumResult> =>
       this.finish('account.sum', params, options) as Promise<t.AccountSumResult>,
-    /** Changes an account's state, overdraft, metadata or tier; safe to retry. */
+    /** Changes an account's state, overdraft, metadata, tier or expiry; safe to retry. */
     update: (params: t.AccountUpdateParams, options?: CallOptions):
     Promise<t.AccountUpdateResult> =>
       this.call('account.update', params, options) as Promise<t.AccountUpdateResult>,
@@ -208,6 +214,10 @@ export abstract class Api {
     list: (params?: t.MandateListParams, options?: CallOptions):
     Listing<t.Mandate, t.MandateListResult> =>
       this.list('mandate.list', 'mandates', params, options),
+    /** Changes a mandate's limit or end, and keeps its count; safe to retry. */
+    update: (params: t.MandateUpdateParams, options?: CallOptions):
+    Promise<t.MandateUpdateResult> =>
+      this.call('mandate.update', params, options) as Promise<t.MandateUpdateResult>,
   }
 
   readonly metadata = {
@@ -279,6 +289,10 @@ export abstract class Api {
     list: (params?: t.RuleListParams, options?: CallOptions):
     Listing<t.Rule, t.RuleListResult> =>
       this.list('rule.list', 'rules', params, options),
+    /** Changes a rule's limit, and keeps its counts; safe to retry. */
+    update: (params: t.RuleUpdateParams, options?: CallOptions):
+    Promise<t.RuleUpdateResult> =>
+      this.call('rule.update', params, options) as Promise<t.RuleUpdateResult>,
   }
 
   readonly user = {

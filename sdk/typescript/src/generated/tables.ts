@@ -4,8 +4,8 @@ export const VERSION = '0.5.0'
 export const AMOUNT_NAMES = new Set([
   'amount', 'amounts', 'asked', 'available', 'captured', 'closing', 'credit_balance', 'credit_held',
   'credits', 'credits_held', 'credits_posted', 'debit_balance', 'debit_held', 'debits',
-  'debits_held', 'debits_posted', 'held', 'max', 'min', 'needed', 'opening', 'overdraft', 'posted',
-  'raised', 'refunded', 'total'
+  'debits_held', 'debits_posted', 'excess', 'expiring', 'held', 'lowered', 'max', 'min', 'needed',
+  'opening', 'overdraft', 'posted', 'raised', 'refunded', 'total'
 ])
 export const READS = new Set([
   'account.get', 'account.list', 'account.statement', 'account.sum', 'cluster.status',
@@ -18,13 +18,15 @@ export const NULL_EFFECTS: Record<string, Record<string, string> | undefined> = 
     'total': 'each leg of a sweep takes up to its amount',
     'hold_seconds': 'no hold is made or extended',
     'up_to': 'the amount is not limited to the balance',
+    'use_expiring': 'no expiring credit is spent',
     'conditions': 'no condition is tested',
     'valid_until': 'the payment has no deadline'
   },
   'account.update': {
     'state': 'it stays as it is',
     'overdraft': 'it stays as it is',
-    'tier': 'it stays as it is'
+    'tier': 'it stays as it is',
+    'expires_at': 'it stays as it is'
   },
   'user.create': {
     'accounts': 'the user gets the accounts under its id',
@@ -43,6 +45,14 @@ export const NULL_EFFECTS: Record<string, Record<string, string> | undefined> = 
   'mandate.create': {
     'until': 'the mandate never expires'
   },
+  'mandate.update': {
+    'max': 'it stays as it is',
+    'until': 'it stays as it is'
+  },
+  'rule.update': {
+    'max': 'it stays as it is',
+    'counts_forced': 'it stays as it is'
+  },
   'period.set': {
     'closed_before': 'it stays as it is',
     'window_seconds': 'it stays as it is',
@@ -51,24 +61,26 @@ export const NULL_EFFECTS: Record<string, Record<string, string> | undefined> = 
 }
 export const WRAPPERS: Record<string, { posts: boolean, required: string[], allowed: string[] }> = {
   pay: { posts: true, required: ['id'], allowed: ['id', 'debit', 'credit', 'amount', 'currency',
-    'legs', 'up_to', 'total', 'conditions', 'reference', 'metadata', 'effective_at', 'valid_until']
-    },
+    'legs', 'up_to', 'total', 'conditions', 'reference', 'metadata', 'effective_at', 'valid_until',
+    'use_expiring', 'force'] },
   refund: { posts: true, required: ['id', 'refund'], allowed: ['id', 'refund', 'amount', 'amounts',
     'force', 'reference', 'metadata', 'effective_at', 'valid_until', 'all_captures'] },
   hold: { posts: false, required: ['id', 'hold_seconds'], allowed: ['id', 'hold_seconds', 'debit',
     'credit', 'amount', 'currency', 'legs', 'up_to', 'total', 'conditions', 'reference', 'metadata',
-    'effective_at', 'valid_until'] },
+    'effective_at', 'valid_until', 'use_expiring'] },
   capture: { posts: true, required: ['id', 'capture'], allowed: ['id', 'capture', 'amount',
     'amounts', 'keep', 'reference', 'metadata', 'effective_at', 'valid_until'] },
   raise: { posts: false, required: ['id', 'raise'], allowed: ['id', 'raise', 'amount', 'amounts',
     'hold_seconds', 'reference', 'metadata', 'effective_at', 'valid_until'] },
   reserve: { posts: false, required: ['id', 'hold_seconds'], allowed: ['id', 'hold_seconds',
     'debit', 'credit', 'amount', 'currency', 'legs', 'up_to', 'total', 'conditions', 'reference',
-    'metadata', 'effective_at', 'valid_until'] },
+    'metadata', 'effective_at', 'valid_until', 'use_expiring'] },
   reserveMore: { posts: false, required: ['id', 'raise'], allowed: ['id', 'raise', 'amount',
     'amounts', 'hold_seconds', 'reference', 'metadata', 'effective_at', 'valid_until'] },
+  lower: { posts: false, required: ['id', 'lower'], allowed: ['id', 'lower', 'amount', 'amounts',
+    'reference', 'metadata', 'effective_at', 'valid_until'] },
   captureAmount: { posts: true, required: ['id', 'capture'], allowed: ['id', 'capture', 'amount',
-    'amounts', 'keep', 'reference', 'metadata', 'effective_at', 'valid_until'] },
+    'amounts', 'keep', 'reference', 'metadata', 'effective_at', 'valid_until', 'force'] },
   captureAll: { posts: true, required: ['id', 'capture'], allowed: ['id', 'capture', 'reference',
     'metadata', 'effective_at', 'valid_until'] },
   refundAmount: { posts: true, required: ['id', 'refund'], allowed: ['id', 'refund', 'amount',

@@ -61,6 +61,7 @@ import payledger.model.LedgerInfoParams;
 import payledger.model.LedgerInfoResult;
 import payledger.model.LedgerTotalsParams;
 import payledger.model.LedgerTotalsResult;
+import payledger.model.LowerParams;
 import payledger.model.Mandate;
 import payledger.model.MandateCreateParams;
 import payledger.model.MandateCreateResult;
@@ -70,6 +71,9 @@ import payledger.model.MandateEndResult;
 import payledger.model.MandateEndedEvent;
 import payledger.model.MandateListParams;
 import payledger.model.MandateListResult;
+import payledger.model.MandateUpdateParams;
+import payledger.model.MandateUpdateResult;
+import payledger.model.MandateUpdatedEvent;
 import payledger.model.MetadataEraseParams;
 import payledger.model.MetadataEraseResult;
 import payledger.model.MetadataErasedEvent;
@@ -112,6 +116,9 @@ import payledger.model.RuleEndResult;
 import payledger.model.RuleEndedEvent;
 import payledger.model.RuleListParams;
 import payledger.model.RuleListResult;
+import payledger.model.RuleUpdateParams;
+import payledger.model.RuleUpdateResult;
+import payledger.model.RuleUpdatedEvent;
 import payledger.model.StatementLine;
 import payledger.model.Total;
 import payledger.model.User;
@@ -135,12 +142,14 @@ public abstract class Api {
           "total", "each leg of a sweep takes up to its amount",
           "hold_seconds", "no hold is made or extended",
           "up_to", "the amount is not limited to the balance",
+          "use_expiring", "no expiring credit is spent",
           "conditions", "no condition is tested",
           "valid_until", "the payment has no deadline"),
       "account.update", Map.of(
           "state", "it stays as it is",
           "overdraft", "it stays as it is",
-          "tier", "it stays as it is"),
+          "tier", "it stays as it is",
+          "expires_at", "it stays as it is"),
       "user.create", Map.of(
           "accounts", "the user gets the accounts under its id",
           "rate", "the user has no rate limit"),
@@ -154,6 +163,12 @@ public abstract class Api {
           "until", "the key never expires"),
       "mandate.create", Map.of(
           "until", "the mandate never expires"),
+      "mandate.update", Map.of(
+          "max", "it stays as it is",
+          "until", "it stays as it is"),
+      "rule.update", Map.of(
+          "max", "it stays as it is",
+          "counts_forced", "it stays as it is"),
       "period.set", Map.of(
           "closed_before", "it stays as it is",
           "window_seconds", "it stays as it is",
@@ -169,6 +184,7 @@ public abstract class Api {
       Map.entry("payment.pending", PaymentEvent.class),
       Map.entry("payment.approved", PaymentEvent.class),
       Map.entry("payment.raised", PaymentEvent.class),
+      Map.entry("payment.lowered", PaymentEvent.class),
       Map.entry("cluster.upgraded", ClusterUpgradedEvent.class),
       Map.entry("account.updated", AccountUpdatedEvent.class),
       Map.entry("user.created", UserCreatedEvent.class),
@@ -181,7 +197,9 @@ public abstract class Api {
       Map.entry("rule.created", RuleCreatedEvent.class),
       Map.entry("rule.ended", RuleEndedEvent.class),
       Map.entry("metadata.erased", MetadataErasedEvent.class),
-      Map.entry("period.changed", PeriodChangedEvent.class));
+      Map.entry("period.changed", PeriodChangedEvent.class),
+      Map.entry("mandate.updated", MandateUpdatedEvent.class),
+      Map.entry("rule.updated", RuleUpdatedEvent.class));
 
   /** What happens to a result. */
   enum Mode {
@@ -312,6 +330,16 @@ public abstract class Api {
   /** Like reserveMore, without blocking. */
   public CompletableFuture<PaymentCreateResult> reserveMoreAsync(ReserveMoreParams params) {
     return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.RAISED);
+  }
+
+  /** Frees part of a hold, which keeps its id and expiry. It needs amount or amounts. */
+  public PaymentCreateResult lower(LowerParams params) {
+    return invoke("payment.create", params, PaymentCreateResult.class, Mode.PLAIN);
+  }
+
+  /** Like lower, without blocking. */
+  public CompletableFuture<PaymentCreateResult> lowerAsync(LowerParams params) {
+    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.PLAIN);
   }
 
   /** Posts part of a hold, and releases the rest unless keep is set. It needs amount or amounts. */
@@ -453,7 +481,7 @@ public abstract class Api {
       return invokeAsync("account.sum", params, AccountSumResult.class, Mode.CONTINUED);
     }
 
-    /** Changes an account's state, overdraft, metadata or tier; safe to retry. */
+    /** Changes an account's state, overdraft, metadata, tier or expiry; safe to retry. */
     public AccountUpdateResult update(AccountUpdateParams params) {
       return invoke("account.update", params, AccountUpdateResult.class, Mode.PLAIN);
     }
@@ -774,6 +802,16 @@ public abstract class Api {
     public CompletableFuture<MandateListResult> listAsync(MandateListParams params) {
       return invokeAsync("mandate.list", params, MandateListResult.class, Mode.PLAIN);
     }
+
+    /** Changes a mandate's limit or end, and keeps its count; safe to retry. */
+    public MandateUpdateResult update(MandateUpdateParams params) {
+      return invoke("mandate.update", params, MandateUpdateResult.class, Mode.PLAIN);
+    }
+
+    /** Like update, without blocking. */
+    public CompletableFuture<MandateUpdateResult> updateAsync(MandateUpdateParams params) {
+      return invokeAsync("mandate.update", params, MandateUpdateResult.class, Mode.PLAIN);
+    }
   }
 
   /** Returns the methods of the group metadata. */
@@ -1013,6 +1051,16 @@ public abstract class Api {
     /** Fetches one page without blocking. Pass its cursor to get the next. */
     public CompletableFuture<RuleListResult> listAsync(RuleListParams params) {
       return invokeAsync("rule.list", params, RuleListResult.class, Mode.PLAIN);
+    }
+
+    /** Changes a rule's limit, and keeps its counts; safe to retry. */
+    public RuleUpdateResult update(RuleUpdateParams params) {
+      return invoke("rule.update", params, RuleUpdateResult.class, Mode.PLAIN);
+    }
+
+    /** Like update, without blocking. */
+    public CompletableFuture<RuleUpdateResult> updateAsync(RuleUpdateParams params) {
+      return invokeAsync("rule.update", params, RuleUpdateResult.class, Mode.PLAIN);
     }
   }
 

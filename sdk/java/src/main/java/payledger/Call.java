@@ -15,7 +15,7 @@ import payledger.model.RpcError;
 /** One call of the application: its deadline, its doubt, and how it ends. Engine guards it. */
 final class Call {
   private static final int PARAMS_BYTES_MAX = (4 << 20) - 256; // a message, less its envelope
-  private static final int FOLLOW_UP_LEGS = 64; // a refund or capture may have this many
+  private static final int FOLLOW_UP_LEGS = 64; // the most legs that the ledger can fill in
   private static final int WAKES = 2; // the threads that a woken thread wakes
 
   final String method;
@@ -58,6 +58,7 @@ final class Call {
     }
     legs = fields.hasNonNull("refund") || fields.hasNonNull("capture")
         || fields.hasNonNull("release") || fields.hasNonNull("raise")
+        || fields.hasNonNull("lower") || fields.path("use_expiring").asBoolean()
         ? FOLLOW_UP_LEGS : Math.max(1, fields.path("legs").size());
     write = !Api.READS.contains(method);
     poll = method.equals("event.list") && fields.path("wait").asBoolean();

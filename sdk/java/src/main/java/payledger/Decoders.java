@@ -25,6 +25,8 @@ final class Decoders {
     Boolean force = null;
     Boolean keep = null;
     Boolean allCaptures = null;
+    Boolean useExpiring = null;
+    BigInteger expiring = null;
     Long pendingSeq = null;
     List<Approval> approvals = null;
     Instant endsAt = null;
@@ -45,6 +47,8 @@ final class Decoders {
         case "force" -> force = Json.scalar(value, Boolean.class);
         case "keep" -> keep = Json.scalar(value, Boolean.class);
         case "all_captures" -> allCaptures = Json.scalar(value, Boolean.class);
+        case "use_expiring" -> useExpiring = Json.scalar(value, Boolean.class);
+        case "expiring" -> expiring = Json.scalar(value, BigInteger.class);
         case "pending_seq" -> pendingSeq = Json.scalar(value, Long.class);
         case "approvals" -> approvals = Json.list(value, item -> readApproval(item));
         case "ends_at" -> endsAt = Json.scalar(value, Instant.class);
@@ -59,9 +63,9 @@ final class Decoders {
       }
     }
     return new PaymentCreateResult(id, kind, original, force == null ? false : force, keep == null ?
-        false : keep, allCaptures == null ? false : allCaptures, pendingSeq, approvals, endsAt,
-        status, seq == null ? 0L : seq, term == null ? 0L : term, time, replayed == null ? false :
-        replayed, balances, legs);
+        false : keep, allCaptures == null ? false : allCaptures, useExpiring == null ? false :
+        useExpiring, expiring, pendingSeq, approvals, endsAt, status, seq == null ? 0L : seq, term
+        == null ? 0L : term, time, replayed == null ? false : replayed, balances, legs);
   }
 
   static Approval readApproval(JsonNode json) {
@@ -124,6 +128,8 @@ final class Decoders {
     BigInteger raised = null;
     BigInteger captured = null;
     BigInteger refunded = null;
+    BigInteger lowered = null;
+    BigInteger excess = null;
     for (var members = json.fields(); members.hasNext(); ) {
       var member = members.next();
       JsonNode value = member.getValue();
@@ -142,10 +148,12 @@ final class Decoders {
         case "raised" -> raised = Json.scalar(value, BigInteger.class);
         case "captured" -> captured = Json.scalar(value, BigInteger.class);
         case "refunded" -> refunded = Json.scalar(value, BigInteger.class);
+        case "lowered" -> lowered = Json.scalar(value, BigInteger.class);
+        case "excess" -> excess = Json.scalar(value, BigInteger.class);
         default -> {}
       }
     }
     return new LegResult(debit, credit, amount, currency, debitBalance, creditBalance, debitEntry,
-        creditEntry, debitHeld, creditHeld, asked, raised, captured, refunded);
+        creditEntry, debitHeld, creditHeld, asked, raised, captured, refunded, lowered, excess);
   }
 }

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import payledger.model.CaptureAmountParams;
+import payledger.model.LowerParams;
 import payledger.model.RefundAmountParams;
 
 /**
@@ -42,6 +43,9 @@ public abstract class Params {
     if ((this instanceof RefundAmountParams || this instanceof CaptureAmountParams) && !hasAmount()) {
       throw new IllegalArgumentException(getClass().getSimpleName()
           + " needs an amount; for everything, use refundAll or captureAll");
+    }
+    if (this instanceof LowerParams && !hasAmount()) {
+      throw new IllegalArgumentException("LowerParams needs an amount; for everything, use release");
     }
     return fields;
   }

@@ -31,6 +31,12 @@ import payledger.Overdraft;
  * @param metadataErased true in place of metadata that was erased
  * @param openedSeq seq of its opening
  * @param openedAt ledger time of its opening
+ * @param main of an expiring account: the account whose credit it holds
+ * @param pays of an expiring account: the payees that it can pay
+ * @param expiresAt of an expiring account: when it expires
+ * @param expiresTo of an expiring account: the account that receives what is left
+ * @param expiring of a main account: posted - held of its accounts that have not expired
+ * @param nextExpiry of a main account: when the first of that credit expires; null: it has none
  */
 public record Account(
     @JsonProperty("id") String id,
@@ -53,4 +59,21 @@ public record Account(
     @JsonProperty("metadata") ObjectNode metadata,
     @JsonProperty("metadata_erased") boolean metadataErased,
     @JsonProperty("opened_seq") long openedSeq,
-    @JsonProperty("opened_at") Instant openedAt) {}
+    @JsonProperty("opened_at") Instant openedAt,
+    @JsonProperty("main") String main,
+    @JsonProperty("pays") String pays,
+    @JsonProperty("expires_at") Instant expiresAt,
+    @JsonProperty("expires_to") String expiresTo,
+    @JsonProperty("expiring") BigInteger expiring,
+    @JsonProperty("next_expiry") Instant nextExpiry) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public Account(String id, String currency, int scale, String normal, String state,
+      Overdraft overdraft, String tier, BigInteger posted, BigInteger held, BigInteger available,
+      BigInteger debitsPosted, BigInteger creditsPosted, BigInteger debitsHeld,
+      BigInteger creditsHeld, long entries, Long changedSeq, Long metadataSeq, ObjectNode metadata,
+      boolean metadataErased, long openedSeq, Instant openedAt) {
+    this(id, currency, scale, normal, state, overdraft, tier, posted, held, available, debitsPosted,
+        creditsPosted, debitsHeld, creditsHeld, entries, changedSeq, metadataSeq, metadata,
+        metadataErased, openedSeq, openedAt, null, null, null, null, null, null);
+  }
+}

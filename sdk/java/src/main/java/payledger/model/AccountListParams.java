@@ -73,4 +73,10 @@ public final class AccountListParams extends Params {
     set("final", value);
     return this;
   }
+
+  /** List only the expiring accounts of this account, expired ones too. */
+  public AccountListParams main(String value) {
+    set("main", value);
+    return this;
+  }
 }

@@ -3,6 +3,7 @@ package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Instant;
 import java.util.Map;
 import payledger.Overdraft;
 import payledger.Params;
@@ -65,6 +66,30 @@ public final class AccountOpenParams extends Params {
   /** Selects the rules with this tier; default: none. */
   public AccountOpenParams tier(String value) {
     set("tier", value);
+    return this;
+  }
+
+  /** Makes it an expiring account, which holds credit of this account. */
+  public AccountOpenParams main(String value) {
+    set("main", value);
+    return this;
+  }
+
+  /** With main: the payees that the credit can pay. */
+  public AccountOpenParams pays(String value) {
+    set("pays", value);
+    return this;
+  }
+
+  /** With main: when the credit expires. */
+  public AccountOpenParams expiresAt(Instant value) {
+    set("expires_at", value);
+    return this;
+  }
+
+  /** With main: the account that receives what is left. */
+  public AccountOpenParams expiresTo(String value) {
+    set("expires_to", value);
     return this;
   }
 }

@@ -33,6 +33,12 @@ import payledger.Overdraft;
  * @param metadataErased true in place of metadata that was erased
  * @param openedSeq seq of its opening
  * @param openedAt ledger time of its opening
+ * @param main of an expiring account: the account whose credit it holds
+ * @param pays of an expiring account: the payees that it can pay
+ * @param expiresAt of an expiring account: when it expires
+ * @param expiresTo of an expiring account: the account that receives what is left
+ * @param expiring of a main account: posted - held of its accounts that have not expired
+ * @param nextExpiry of a main account: when the first of that credit expires; null: it has none
  * @param seq sequence number
  * @param term Raft term
  * @param time ledger time
@@ -60,7 +66,26 @@ public record AccountOpenResult(
     @JsonProperty("metadata_erased") boolean metadataErased,
     @JsonProperty("opened_seq") long openedSeq,
     @JsonProperty("opened_at") Instant openedAt,
+    @JsonProperty("main") String main,
+    @JsonProperty("pays") String pays,
+    @JsonProperty("expires_at") Instant expiresAt,
+    @JsonProperty("expires_to") String expiresTo,
+    @JsonProperty("expiring") BigInteger expiring,
+    @JsonProperty("next_expiry") Instant nextExpiry,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
     @JsonProperty("time") Instant time,
-    @JsonProperty("replayed") boolean replayed) {}
+    @JsonProperty("replayed") boolean replayed) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public AccountOpenResult(String id, String currency, int scale, String normal, String state,
+      Overdraft overdraft, String tier, BigInteger posted, BigInteger held, BigInteger available,
+      BigInteger debitsPosted, BigInteger creditsPosted, BigInteger debitsHeld,
+      BigInteger creditsHeld, long entries, long changedSeq, Long metadataSeq, ObjectNode metadata,
+      boolean metadataErased, long openedSeq, Instant openedAt, long seq, long term, Instant time,
+      boolean replayed) {
+    this(id, currency, scale, normal, state, overdraft, tier, posted, held, available, debitsPosted,
+        creditsPosted, debitsHeld, creditsHeld, entries, changedSeq, metadataSeq, metadata,
+        metadataErased, openedSeq, openedAt, null, null, null, null, null, null, seq, term, time,
+        replayed);
+  }
+}

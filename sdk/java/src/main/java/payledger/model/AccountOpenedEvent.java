@@ -19,6 +19,10 @@ import payledger.Overdraft;
  * @param metadata any JSON object, stored as given
  * @param metadataErased true in place of metadata that was erased
  * @param tier selects the rules with this tier; default: none
+ * @param main makes it an expiring account, which holds credit of this account
+ * @param pays with main: the payees that the credit can pay
+ * @param expiresAt with main: when the credit expires
+ * @param expiresTo with main: the account that receives what is left
  * @param by the user who sent the request
  * @param seq sequence number
  * @param term Raft term
@@ -34,7 +38,19 @@ public record AccountOpenedEvent(
     @JsonProperty("metadata") ObjectNode metadata,
     @JsonProperty("metadata_erased") boolean metadataErased,
     @JsonProperty("tier") String tier,
+    @JsonProperty("main") String main,
+    @JsonProperty("pays") String pays,
+    @JsonProperty("expires_at") Instant expiresAt,
+    @JsonProperty("expires_to") String expiresTo,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
-    @JsonProperty("time") Instant time) implements Event {}
+    @JsonProperty("time") Instant time) implements Event {
+  /** Takes the members of an earlier release. The others are absent. */
+  public AccountOpenedEvent(String cursor, String type, String id, String currency, String normal,
+      Overdraft overdraft, ObjectNode metadata, boolean metadataErased, String tier, String by,
+      long seq, long term, Instant time) {
+    this(cursor, type, id, currency, normal, overdraft, metadata, metadataErased, tier, null, null,
+        null, null, by, seq, term, time);
+  }
+}

@@ -3,6 +3,7 @@ package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Instant;
 import java.util.Map;
 import payledger.Overdraft;
 import payledger.Params;
@@ -65,6 +66,12 @@ public final class AccountUpdateParams extends Params {
   /** Selects the rules with this tier; empty: none. */
   public AccountUpdateParams tier(String value) {
     set("tier", value);
+    return this;
+  }
+
+  /** Moves the expiry of an account that has not expired yet. */
+  public AccountUpdateParams expiresAt(Instant value) {
+    set("expires_at", value);
     return this;
   }
 }

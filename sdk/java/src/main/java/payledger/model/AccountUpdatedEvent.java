@@ -17,6 +17,7 @@ import payledger.Overdraft;
  * @param metadata replaces all of its metadata; {} removes it
  * @param metadataErased true in place of metadata that was erased
  * @param tier selects the rules with this tier; empty: none
+ * @param expiresAt moves the expiry of an account that has not expired yet
  * @param by the user who sent the request
  * @param seq sequence number
  * @param term Raft term
@@ -31,7 +32,16 @@ public record AccountUpdatedEvent(
     @JsonProperty("metadata") ObjectNode metadata,
     @JsonProperty("metadata_erased") boolean metadataErased,
     @JsonProperty("tier") String tier,
+    @JsonProperty("expires_at") Instant expiresAt,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
-    @JsonProperty("time") Instant time) implements Event {}
+    @JsonProperty("time") Instant time) implements Event {
+  /** Takes the members of an earlier release. The others are absent. */
+  public AccountUpdatedEvent(String cursor, String type, String id, String state,
+      Overdraft overdraft, ObjectNode metadata, boolean metadataErased, String tier, String by,
+      long seq, long term, Instant time) {
+    this(cursor, type, id, state, overdraft, metadata, metadataErased, tier, null, by, seq, term,
+        time);
+  }
+}

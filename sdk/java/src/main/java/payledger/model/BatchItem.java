@@ -113,7 +113,7 @@ public final class BatchItem extends Params {
     return this;
   }
 
-  /** With refund or capture: an amount for each leg of the original, "0" allowed. */
+  /** With an original: an amount for each of its legs, "0" allowed. */
   public BatchItem amounts(List<BigInteger> value) {
     setAmounts("amounts", value);
     return this;
@@ -137,7 +137,7 @@ public final class BatchItem extends Params {
     return this;
   }
 
-  /** With refund: ignore freezes and overdraft limits; needs admin, or force in may. */
+  /** Ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may. */
   public BatchItem force(boolean value) {
     set("force", value);
     return this;
@@ -188,6 +188,18 @@ public final class BatchItem extends Params {
   /** With refund: it names a hold, and refunds from all its captures. */
   public BatchItem allCaptures(boolean value) {
     set("all_captures", value);
+    return this;
+  }
+
+  /** Id of a hold: frees amount or amounts of it, and keeps the rest held. */
+  public BatchItem lower(UUID value) {
+    set("lower", value);
+    return this;
+  }
+
+  /** Short form: spend the expiring credit of debit first. */
+  public BatchItem useExpiring(boolean value) {
+    set("use_expiring", value);
     return this;
   }
 }

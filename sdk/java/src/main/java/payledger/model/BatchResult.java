@@ -2,6 +2,7 @@
 package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import java.math.BigInteger;
 import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
@@ -10,11 +11,13 @@ import java.util.UUID;
  * The result of an item of a batch that succeeded. An absent member is null, or false for a flag.
  *
  * @param id id of the payment
- * @param kind hold, capture, release, refund or raise; omitted for a plain payment
- * @param original capture, release, refund, raise: id of the original payment
- * @param force true: a forced refund, which ignores freezes and overdraft limits
+ * @param kind hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
+ * @param original capture, release, refund, raise, lower: id of the original payment
+ * @param force true: it ignores freezes and overdraft limits
  * @param keep true: a capture that leaves the rest held
  * @param allCaptures true: a refund whose original is a hold
+ * @param useExpiring true: a payment or hold that spends credit first
+ * @param expiring the unexpired credit of its main account afterwards
  * @param pendingSeq seq at which the payment became pending approval
  * @param approvals per rule that required approval: rule, need, by
  * @param endsAt hold, raise or pending payment: when it expires
@@ -24,8 +27,7 @@ import java.util.UUID;
  * @param time ledger time
  * @param replayed true for an idempotent replay of an earlier outcome
  * @param balances per account: account, posted, held, available; a replay has no held and available
- * @param legs capture, release, refund, raise, or with up_to: per leg: debit, credit, amount,
- *     currency
+ * @param legs with an original, up_to or use_expiring: per leg: debit, credit, amount, currency
  */
 public record BatchResult(
     @JsonProperty("id") UUID id,
@@ -34,6 +36,8 @@ public record BatchResult(
     @JsonProperty("force") boolean force,
     @JsonProperty("keep") boolean keep,
     @JsonProperty("all_captures") boolean allCaptures,
+    @JsonProperty("use_expiring") boolean useExpiring,
+    @JsonProperty("expiring") BigInteger expiring,
     @JsonProperty("pending_seq") Long pendingSeq,
     @JsonProperty("approvals") List<Approval> approvals,
     @JsonProperty("ends_at") Instant endsAt,
@@ -43,4 +47,13 @@ public record BatchResult(
     @JsonProperty("time") Instant time,
     @JsonProperty("replayed") boolean replayed,
     @JsonProperty("balances") List<AccountBalance> balances,
-    @JsonProperty("legs") List<LegResult> legs) {}
+    @JsonProperty("legs") List<LegResult> legs) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public BatchResult(UUID id, String kind, UUID original, boolean force, boolean keep,
+      boolean allCaptures, Long pendingSeq, List<Approval> approvals, Instant endsAt, String status,
+      long seq, long term, Instant time, boolean replayed, List<AccountBalance> balances,
+      List<LegResult> legs) {
+    this(id, kind, original, force, keep, allCaptures, false, null, pendingSeq, approvals, endsAt,
+        status, seq, term, time, replayed, balances, legs);
+  }
+}

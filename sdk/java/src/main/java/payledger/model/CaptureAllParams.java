@@ -19,7 +19,7 @@ public final class CaptureAllParams extends Params {
   @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
   public CaptureAllParams(ObjectNode json) {
     this();
-    restore(json, "hold_seconds", "refund", "release", "raise", "amount", "amounts", "keep");
+    restore(json, "hold_seconds", "refund", "release", "raise", "lower", "amount", "amounts", "keep");
   }
 
   /** Returns the payment as an item of a batch. */

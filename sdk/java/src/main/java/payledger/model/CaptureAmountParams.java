@@ -21,7 +21,7 @@ public final class CaptureAmountParams extends Params {
   @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
   public CaptureAmountParams(ObjectNode json) {
     this();
-    restore(json, "hold_seconds", "refund", "release", "raise");
+    restore(json, "hold_seconds", "refund", "release", "raise", "lower");
   }
 
   /** Returns the payment as an item of a batch. */
@@ -63,7 +63,7 @@ public final class CaptureAmountParams extends Params {
     return this;
   }
 
-  /** With refund or capture: an amount for each leg of the original, "0" allowed. */
+  /** With an original: an amount for each of its legs, "0" allowed. */
   public CaptureAmountParams amounts(List<BigInteger> value) {
     setAmounts("amounts", value);
     return this;
@@ -102,6 +102,12 @@ public final class CaptureAmountParams extends Params {
   /** The payment is refused if ledger time is past this time. */
   public CaptureAmountParams validUntil(Instant value) {
     set("valid_until", value);
+    return this;
+  }
+
+  /** Ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may. */
+  public CaptureAmountParams force(boolean value) {
+    set("force", value);
     return this;
   }
 }

@@ -21,7 +21,7 @@ public final class CaptureParams extends Params {
   @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
   public CaptureParams(ObjectNode json) {
     this();
-    restore(json, "hold_seconds", "refund", "release", "raise");
+    restore(json, "hold_seconds", "refund", "release", "raise", "lower");
   }
 
   /** Returns the payment as an item of a batch. */
@@ -63,7 +63,7 @@ public final class CaptureParams extends Params {
     return this;
   }
 
-  /** With refund or capture: an amount for each leg of the original, "0" allowed. */
+  /** With an original: an amount for each of its legs, "0" allowed. */
   public CaptureParams amounts(List<BigInteger> value) {
     setAmounts("amounts", value);
     return this;

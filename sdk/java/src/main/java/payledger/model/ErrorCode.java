@@ -59,6 +59,7 @@ public final class ErrorCode {
   public static final String CONDITION_FAILED = "condition_failed";
   public static final String PERIOD_CLOSED = "period_closed";
   public static final String TOO_FAR_AHEAD = "too_far_ahead";
+  public static final String ACCOUNT_EXPIRED = "account_expired";
   public static final String OVERLOADED = "overloaded";
   public static final String NO_LEADER = "no_leader";
   public static final String LEADERSHIP_LOST = "leadership_lost";

@@ -19,6 +19,8 @@ public final class EventType {
   public static final String RULE_ENDED = "rule.ended";
   public static final String METADATA_ERASED = "metadata.erased";
   public static final String PERIOD_CHANGED = "period.changed";
+  public static final String MANDATE_UPDATED = "mandate.updated";
+  public static final String RULE_UPDATED = "rule.updated";
   public static final String PAYMENT_HELD = "payment.held";
   public static final String PAYMENT_RELEASED = "payment.released";
   public static final String PAYMENT_EXPIRED = "payment.expired";
@@ -26,6 +28,7 @@ public final class EventType {
   public static final String PAYMENT_PENDING = "payment.pending";
   public static final String PAYMENT_APPROVED = "payment.approved";
   public static final String PAYMENT_RAISED = "payment.raised";
+  public static final String PAYMENT_LOWERED = "payment.lowered";
 
   private EventType() {}
 }

@@ -21,7 +21,7 @@ public final class HoldParams extends Params {
   @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
   public HoldParams(ObjectNode json) {
     this();
-    restore(json, "refund", "capture", "release", "raise", "amounts", "keep");
+    restore(json, "refund", "capture", "release", "raise", "lower", "amounts", "keep");
   }
 
   /** Returns the payment as an item of a batch. */
@@ -150,6 +150,12 @@ public final class HoldParams extends Params {
   /** The payment is refused if ledger time is past this time. */
   public HoldParams validUntil(Instant value) {
     set("valid_until", value);
+    return this;
+  }
+
+  /** Short form: spend the expiring credit of debit first. */
+  public HoldParams useExpiring(boolean value) {
+    set("use_expiring", value);
     return this;
   }
 }

@@ -22,6 +22,8 @@ import java.math.BigInteger;
  * @param raised the sum of the raises of a hold
  * @param captured the part of a hold that was captured
  * @param refunded the part that has been refunded; of a hold, from all its captures
+ * @param lowered the part of a hold that lower has freed
+ * @param excess the part of captured that forced captures took beyond the hold
  */
 public record LegResult(
     @JsonProperty("debit") String debit,
@@ -37,4 +39,15 @@ public record LegResult(
     @JsonProperty("asked") BigInteger asked,
     @JsonProperty("raised") BigInteger raised,
     @JsonProperty("captured") BigInteger captured,
-    @JsonProperty("refunded") BigInteger refunded) {}
+    @JsonProperty("refunded") BigInteger refunded,
+    @JsonProperty("lowered") BigInteger lowered,
+    @JsonProperty("excess") BigInteger excess) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public LegResult(String debit, String credit, BigInteger amount, String currency,
+      BigInteger debitBalance, BigInteger creditBalance, Long debitEntry, Long creditEntry,
+      BigInteger debitHeld, BigInteger creditHeld, BigInteger asked, BigInteger raised,
+      BigInteger captured, BigInteger refunded) {
+    this(debit, credit, amount, currency, debitBalance, creditBalance, debitEntry, creditEntry,
+        debitHeld, creditHeld, asked, raised, captured, refunded, null, null);
+  }
+}

@@ -26,6 +26,7 @@ import java.time.Instant;
  * @param resetsAt when the limit resets; null: never
  * @param ended true: it is no longer active
  * @param createdSeq seq of its creation
+ * @param changedSeq seq of its latest update, or of its creation
  * @param seq sequence number
  * @param term Raft term
  * @param time ledger time
@@ -47,7 +48,17 @@ public record MandateEndResult(
     @JsonProperty("resets_at") @JsonInclude Instant resetsAt,
     @JsonProperty("ended") boolean ended,
     @JsonProperty("created_seq") long createdSeq,
+    @JsonProperty("changed_seq") long changedSeq,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
     @JsonProperty("time") Instant time,
-    @JsonProperty("replayed") boolean replayed) {}
+    @JsonProperty("replayed") boolean replayed) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public MandateEndResult(String id, String holder, String debit, String credit, String currency,
+      BigInteger max, String per, boolean restores, boolean restoresUnapproved, String giver,
+      Instant until, BigInteger available, Instant resetsAt, boolean ended, long createdSeq,
+      long seq, long term, Instant time, boolean replayed) {
+    this(id, holder, debit, credit, currency, max, per, restores, restoresUnapproved, giver, until,
+        available, resetsAt, ended, createdSeq, 0L, seq, term, time, replayed);
+  }
+}

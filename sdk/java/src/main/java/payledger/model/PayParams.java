@@ -21,7 +21,7 @@ public final class PayParams extends Params {
   @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
   public PayParams(ObjectNode json) {
     this();
-    restore(json, "hold_seconds", "refund", "capture", "release", "raise", "amounts", "keep");
+    restore(json, "hold_seconds", "refund", "capture", "release", "raise", "lower", "amounts", "keep");
   }
 
   /** Returns the payment as an item of a batch. */
@@ -144,6 +144,18 @@ public final class PayParams extends Params {
   /** The payment is refused if ledger time is past this time. */
   public PayParams validUntil(Instant value) {
     set("valid_until", value);
+    return this;
+  }
+
+  /** Short form: spend the expiring credit of debit first. */
+  public PayParams useExpiring(boolean value) {
+    set("use_expiring", value);
+    return this;
+  }
+
+  /** Ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may. */
+  public PayParams force(boolean value) {
+    set("force", value);
     return this;
   }
 }

@@ -2,6 +2,7 @@
 package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import java.math.BigInteger;
 import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
@@ -11,11 +12,13 @@ import java.util.UUID;
  * An absent member is null, or false for a flag.
  *
  * @param id id of the payment
- * @param kind hold, capture, release, refund or raise; omitted for a plain payment
- * @param original capture, release, refund, raise: id of the original payment
- * @param force true: a forced refund, which ignores freezes and overdraft limits
+ * @param kind hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
+ * @param original capture, release, refund, raise, lower: id of the original payment
+ * @param force true: it ignores freezes and overdraft limits
  * @param keep true: a capture that leaves the rest held
  * @param allCaptures true: a refund whose original is a hold
+ * @param useExpiring true: a payment or hold that spends credit first
+ * @param expiring the unexpired credit of its main account afterwards
  * @param pendingSeq seq at which the payment became pending approval
  * @param approvals per rule that required approval: rule, need, by
  * @param endsAt hold, raise or pending payment: when it expires
@@ -34,6 +37,8 @@ public record PaymentApproveResult(
     @JsonProperty("force") boolean force,
     @JsonProperty("keep") boolean keep,
     @JsonProperty("all_captures") boolean allCaptures,
+    @JsonProperty("use_expiring") boolean useExpiring,
+    @JsonProperty("expiring") BigInteger expiring,
     @JsonProperty("pending_seq") Long pendingSeq,
     @JsonProperty("approvals") List<Approval> approvals,
     @JsonProperty("ends_at") Instant endsAt,
@@ -43,4 +48,13 @@ public record PaymentApproveResult(
     @JsonProperty("time") Instant time,
     @JsonProperty("replayed") boolean replayed,
     @JsonProperty("balances") List<AccountBalance> balances,
-    @JsonProperty("legs") List<LegResult> legs) {}
+    @JsonProperty("legs") List<LegResult> legs) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public PaymentApproveResult(UUID id, String kind, UUID original, boolean force, boolean keep,
+      boolean allCaptures, Long pendingSeq, List<Approval> approvals, Instant endsAt, String status,
+      long seq, long term, Instant time, boolean replayed, List<AccountBalance> balances,
+      List<LegResult> legs) {
+    this(id, kind, original, force, keep, allCaptures, false, null, pendingSeq, approvals, endsAt,
+        status, seq, term, time, replayed, balances, legs);
+  }
+}

@@ -123,7 +123,7 @@ public final class PaymentCreateParams extends Params {
     return this;
   }
 
-  /** With refund or capture: an amount for each leg of the original, "0" allowed. */
+  /** With an original: an amount for each of its legs, "0" allowed. */
   public PaymentCreateParams amounts(List<BigInteger> value) {
     setAmounts("amounts", value);
     return this;
@@ -147,7 +147,7 @@ public final class PaymentCreateParams extends Params {
     return this;
   }
 
-  /** With refund: ignore freezes and overdraft limits; needs admin, or force in may. */
+  /** Ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may. */
   public PaymentCreateParams force(boolean value) {
     set("force", value);
     return this;
@@ -198,6 +198,18 @@ public final class PaymentCreateParams extends Params {
   /** With refund: it names a hold, and refunds from all its captures. */
   public PaymentCreateParams allCaptures(boolean value) {
     set("all_captures", value);
+    return this;
+  }
+
+  /** Id of a hold: frees amount or amounts of it, and keeps the rest held. */
+  public PaymentCreateParams lower(UUID value) {
+    set("lower", value);
+    return this;
+  }
+
+  /** Short form: spend the expiring credit of debit first. */
+  public PaymentCreateParams useExpiring(boolean value) {
+    set("use_expiring", value);
     return this;
   }
 }

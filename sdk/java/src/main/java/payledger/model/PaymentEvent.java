@@ -10,18 +10,21 @@ import java.util.UUID;
 
 /**
  * An event of the type payment.posted or payment.held or payment.released or payment.expired or
- * payment.refused or payment.pending or payment.approved or payment.raised. An absent member is
- * null, or false for a flag.
+ * payment.refused or payment.pending or payment.approved or payment.raised or payment.lowered. An
+ * absent member is null, or false for a flag.
  *
  * @param cursor continues after this event
  * @param type what happened; one of payment.posted, payment.held, payment.released,
- *     payment.expired, payment.refused, payment.pending, payment.approved, payment.raised
+ *     payment.expired, payment.refused, payment.pending, payment.approved, payment.raised,
+ *     payment.lowered
  * @param id id of the payment
- * @param kind hold, capture, release, refund or raise; omitted for a plain payment
- * @param original capture, release, refund, raise: id of the original payment
- * @param force true: a forced refund, which ignores freezes and overdraft limits
+ * @param kind hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
+ * @param original capture, release, refund, raise, lower: id of the original payment
+ * @param force true: it ignores freezes and overdraft limits
  * @param keep true: a capture that leaves the rest held
  * @param allCaptures true: a refund whose original is a hold
+ * @param useExpiring true: a payment or hold that spends credit first
+ * @param expiring the unexpired credit of its main account afterwards
  * @param pendingSeq seq at which the payment became pending approval
  * @param approvals per rule that required approval: rule, need, by
  * @param endsAt hold, raise or pending payment: when it expires
@@ -52,6 +55,8 @@ public record PaymentEvent(
     @JsonProperty("force") boolean force,
     @JsonProperty("keep") boolean keep,
     @JsonProperty("all_captures") boolean allCaptures,
+    @JsonProperty("use_expiring") boolean useExpiring,
+    @JsonProperty("expiring") BigInteger expiring,
     @JsonProperty("pending_seq") Long pendingSeq,
     @JsonProperty("approvals") List<Approval> approvals,
     @JsonProperty("ends_at") Instant endsAt,
@@ -69,4 +74,16 @@ public record PaymentEvent(
     @JsonProperty("effective_at") Instant effectiveAt,
     @JsonProperty("reference") String reference,
     @JsonProperty("metadata") ObjectNode metadata,
-    @JsonProperty("metadata_erased") boolean metadataErased) implements Event {}
+    @JsonProperty("metadata_erased") boolean metadataErased) implements Event {
+  /** Takes the members of an earlier release. The others are absent. */
+  public PaymentEvent(String cursor, String type, UUID id, String kind, UUID original,
+      boolean force, boolean keep, boolean allCaptures, Long pendingSeq, List<Approval> approvals,
+      Instant endsAt, String originalReference, String status, long seq, long term, Instant time,
+      List<LegResult> legs, String by, RpcError error, BigInteger total, List<Condition> conditions,
+      Instant validUntil, Instant effectiveAt, String reference, ObjectNode metadata,
+      boolean metadataErased) {
+    this(cursor, type, id, kind, original, force, keep, allCaptures, false, null, pendingSeq,
+        approvals, endsAt, originalReference, status, seq, term, time, legs, by, error, total,
+        conditions, validUntil, effectiveAt, reference, metadata, metadataErased);
+  }
+}

@@ -13,11 +13,13 @@ import java.util.UUID;
  * false for a flag.
  *
  * @param id id of the payment
- * @param kind hold, capture, release, refund or raise; omitted for a plain payment
- * @param original capture, release, refund, raise: id of the original payment
- * @param force true: a forced refund, which ignores freezes and overdraft limits
+ * @param kind hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
+ * @param original capture, release, refund, raise, lower: id of the original payment
+ * @param force true: it ignores freezes and overdraft limits
  * @param keep true: a capture that leaves the rest held
  * @param allCaptures true: a refund whose original is a hold
+ * @param useExpiring true: a payment or hold that spends credit first
+ * @param expiring the unexpired credit of its main account afterwards
  * @param pendingSeq seq at which the payment became pending approval
  * @param approvals per rule that required approval: rule, need, by
  * @param endsAt hold, raise or pending payment: when it expires
@@ -47,6 +49,8 @@ public record PaymentGetResult(
     @JsonProperty("force") boolean force,
     @JsonProperty("keep") boolean keep,
     @JsonProperty("all_captures") boolean allCaptures,
+    @JsonProperty("use_expiring") boolean useExpiring,
+    @JsonProperty("expiring") BigInteger expiring,
     @JsonProperty("pending_seq") Long pendingSeq,
     @JsonProperty("approvals") List<Approval> approvals,
     @JsonProperty("ends_at") Instant endsAt,
@@ -65,4 +69,16 @@ public record PaymentGetResult(
     @JsonProperty("effective_at") Instant effectiveAt,
     @JsonProperty("reference") String reference,
     @JsonProperty("metadata") ObjectNode metadata,
-    @JsonProperty("metadata_erased") boolean metadataErased) {}
+    @JsonProperty("metadata_erased") boolean metadataErased) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public PaymentGetResult(UUID id, String kind, UUID original, boolean force, boolean keep,
+      boolean allCaptures, Long pendingSeq, List<Approval> approvals, Instant endsAt,
+      String originalReference, String status, long seq, long term, Instant time,
+      List<LegResult> legs, String by, List<AccountBalance> balances, RpcError error,
+      BigInteger total, List<Condition> conditions, Instant validUntil, Instant effectiveAt,
+      String reference, ObjectNode metadata, boolean metadataErased) {
+    this(id, kind, original, force, keep, allCaptures, false, null, pendingSeq, approvals, endsAt,
+        originalReference, status, seq, term, time, legs, by, balances, error, total, conditions,
+        validUntil, effectiveAt, reference, metadata, metadataErased);
+  }
+}

@@ -8,6 +8,8 @@ public final class PaymentKind {
   public static final String RELEASE = "release";
   public static final String REFUND = "refund";
   public static final String RAISE = "raise";
+  public static final String LOWER = "lower";
+  public static final String EXPIRY = "expiry";
 
   private PaymentKind() {}
 }

@@ -11,6 +11,7 @@ public final class PaymentStatus {
   public static final String RELEASED = "released";
   public static final String EXPIRED = "expired";
   public static final String RAISED = "raised";
+  public static final String LOWERED = "lowered";
 
   private PaymentStatus() {}
 }

@@ -19,7 +19,7 @@ public final class RefundAllParams extends Params {
   @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
   public RefundAllParams(ObjectNode json) {
     this();
-    restore(json, "hold_seconds", "capture", "release", "raise", "amount", "amounts", "keep");
+    restore(json, "hold_seconds", "capture", "release", "raise", "lower", "amount", "amounts", "keep");
   }
 
   /** Returns the payment as an item of a batch. */
@@ -49,7 +49,7 @@ public final class RefundAllParams extends Params {
     return this;
   }
 
-  /** With refund: ignore freezes and overdraft limits; needs admin, or force in may. */
+  /** Ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may. */
   public RefundAllParams force(boolean value) {
     set("force", value);
     return this;

@@ -21,7 +21,7 @@ public final class RefundParams extends Params {
   @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
   public RefundParams(ObjectNode json) {
     this();
-    restore(json, "hold_seconds", "capture", "release", "raise", "keep");
+    restore(json, "hold_seconds", "capture", "release", "raise", "lower", "keep");
   }
 
   /** Returns the payment as an item of a batch. */
@@ -63,13 +63,13 @@ public final class RefundParams extends Params {
     return this;
   }
 
-  /** With refund or capture: an amount for each leg of the original, "0" allowed. */
+  /** With an original: an amount for each of its legs, "0" allowed. */
   public RefundParams amounts(List<BigInteger> value) {
     setAmounts("amounts", value);
     return this;
   }
 
-  /** With refund: ignore freezes and overdraft limits; needs admin, or force in may. */
+  /** Ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may. */
   public RefundParams force(boolean value) {
     set("force", value);
     return this;

@@ -19,7 +19,7 @@ public final class ReleaseParams extends Params {
   @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
   public ReleaseParams(ObjectNode json) {
     this();
-    restore(json, "hold_seconds", "refund", "capture", "raise", "amount", "amounts", "keep");
+    restore(json, "hold_seconds", "refund", "capture", "raise", "lower", "amount", "amounts", "keep");
   }
 
   /** Returns the payment as an item of a batch. */

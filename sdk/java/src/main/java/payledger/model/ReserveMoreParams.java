@@ -21,7 +21,7 @@ public final class ReserveMoreParams extends Params {
   @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
   public ReserveMoreParams(ObjectNode json) {
     this();
-    restore(json, "refund", "capture", "release", "keep");
+    restore(json, "refund", "capture", "release", "lower", "keep");
   }
 
   /** Returns the payment as an item of a batch. */
@@ -63,7 +63,7 @@ public final class ReserveMoreParams extends Params {
     return this;
   }
 
-  /** With refund or capture: an amount for each leg of the original, "0" allowed. */
+  /** With an original: an amount for each of its legs, "0" allowed. */
   public ReserveMoreParams amounts(List<BigInteger> value) {
     setAmounts("amounts", value);
     return this;

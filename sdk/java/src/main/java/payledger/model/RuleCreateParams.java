@@ -116,4 +116,16 @@ public final class RuleCreateParams extends Params {
     set("restores_unapproved", value);
     return this;
   }
+
+  /** Count forced payments and captures, but never refuse or delay them. */
+  public RuleCreateParams countsForced(boolean value) {
+    set("counts_forced", value);
+    return this;
+  }
+
+  /** With tier: count payments in every tier, and refuse only in this one. */
+  public RuleCreateParams countsAllTiers(boolean value) {
+    set("counts_all_tiers", value);
+    return this;
+  }
 }

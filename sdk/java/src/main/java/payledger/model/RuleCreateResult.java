@@ -28,6 +28,10 @@ import java.util.List;
  * @param resetsAt rule.list with account: when the limit resets; null: never
  * @param ended true: it is no longer active
  * @param createdSeq seq of its creation
+ * @param changedSeq seq of its latest update, or of its creation
+ * @param countsForced true: it counts forced payments and captures, but never refuses or delays
+ *     them
+ * @param countsAllTiers true: it counts payments in every tier, and refuses only in its own
  * @param seq sequence number
  * @param term Raft term
  * @param time ledger time
@@ -51,7 +55,21 @@ public record RuleCreateResult(
     @JsonProperty("resets_at") Instant resetsAt,
     @JsonProperty("ended") boolean ended,
     @JsonProperty("created_seq") long createdSeq,
+    @JsonProperty("changed_seq") long changedSeq,
+    @JsonProperty("counts_forced") boolean countsForced,
+    @JsonProperty("counts_all_tiers") boolean countsAllTiers,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
     @JsonProperty("time") Instant time,
-    @JsonProperty("replayed") boolean replayed) {}
+    @JsonProperty("replayed") boolean replayed) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public RuleCreateResult(String id, String debit, String credit, String currency, BigInteger max,
+      String per, List<String> approvers, Long need, Long withinSeconds, boolean restores,
+      boolean restoresUnapproved, boolean exemptForced, String tier, BigInteger available,
+      Instant resetsAt, boolean ended, long createdSeq, long seq, long term, Instant time,
+      boolean replayed) {
+    this(id, debit, credit, currency, max, per, approvers, need, withinSeconds, restores,
+        restoresUnapproved, exemptForced, tier, available, resetsAt, ended, createdSeq, 0L, false,
+        false, seq, term, time, replayed);
+  }
+}

@@ -26,6 +26,8 @@ import java.util.List;
  * @param tier limit only accounts of this tier; empty: those without one
  * @param restoresUnapproved a pending payment that ends unpaid returns to the period that counted
  *     it
+ * @param countsForced count forced payments and captures, but never refuse or delay them
+ * @param countsAllTiers with tier: count payments in every tier, and refuse only in this one
  * @param by the user who sent the request
  * @param seq sequence number
  * @param term Raft term
@@ -47,7 +49,18 @@ public record RuleCreatedEvent(
     @JsonProperty("exempt_forced") boolean exemptForced,
     @JsonProperty("tier") String tier,
     @JsonProperty("restores_unapproved") boolean restoresUnapproved,
+    @JsonProperty("counts_forced") boolean countsForced,
+    @JsonProperty("counts_all_tiers") boolean countsAllTiers,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
-    @JsonProperty("time") Instant time) implements Event {}
+    @JsonProperty("time") Instant time) implements Event {
+  /** Takes the members of an earlier release. The others are absent. */
+  public RuleCreatedEvent(String cursor, String type, String id, String debit, String currency,
+      BigInteger max, String credit, String per, List<String> approvers, Long need,
+      Long withinSeconds, boolean restores, boolean exemptForced, String tier,
+      boolean restoresUnapproved, String by, long seq, long term, Instant time) {
+    this(cursor, type, id, debit, currency, max, credit, per, approvers, need, withinSeconds,
+        restores, exemptForced, tier, restoresUnapproved, false, false, by, seq, term, time);
+  }
+}

@@ -2,6 +2,7 @@
 package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import java.math.BigInteger;
 import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
@@ -11,17 +12,18 @@ import java.util.UUID;
  *
  * @param would the status that it would have
  * @param error why it would be refused
- * @param kind hold, capture, release, refund or raise; omitted for a plain payment
- * @param original capture, release, refund, raise: id of the original payment
- * @param force true: a forced refund, which ignores freezes and overdraft limits
+ * @param kind hold, capture, release, refund, raise, lower or expiry; omitted for a plain payment
+ * @param original capture, release, refund, raise, lower: id of the original payment
+ * @param force true: it ignores freezes and overdraft limits
  * @param keep true: a capture that leaves the rest held
  * @param allCaptures true: a refund whose original is a hold
+ * @param useExpiring true: a payment or hold that spends credit first
+ * @param expiring the unexpired credit of its main account afterwards
  * @param approvals per rule that required approval: rule, need, by
  * @param endsAt hold, raise or pending payment: when it expires
  * @param replayed true for an idempotent replay of an earlier outcome
  * @param balances per account: account, posted, held, available; a replay has no held and available
- * @param legs capture, release, refund, raise, or with up_to: per leg: debit, credit, amount,
- *     currency
+ * @param legs with an original, up_to or use_expiring: per leg: debit, credit, amount, currency
  */
 public record Simulated(
     @JsonProperty("would") String would,
@@ -31,8 +33,18 @@ public record Simulated(
     @JsonProperty("force") boolean force,
     @JsonProperty("keep") boolean keep,
     @JsonProperty("all_captures") boolean allCaptures,
+    @JsonProperty("use_expiring") boolean useExpiring,
+    @JsonProperty("expiring") BigInteger expiring,
     @JsonProperty("approvals") List<Approval> approvals,
     @JsonProperty("ends_at") Instant endsAt,
     @JsonProperty("replayed") boolean replayed,
     @JsonProperty("balances") List<AccountBalance> balances,
-    @JsonProperty("legs") List<LegResult> legs) {}
+    @JsonProperty("legs") List<LegResult> legs) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public Simulated(String would, RpcError error, String kind, UUID original, boolean force,
+      boolean keep, boolean allCaptures, List<Approval> approvals, Instant endsAt, boolean replayed,
+      List<AccountBalance> balances, List<LegResult> legs) {
+    this(would, error, kind, original, force, keep, allCaptures, false, null, approvals, endsAt,
+        replayed, balances, legs);
+  }
+}

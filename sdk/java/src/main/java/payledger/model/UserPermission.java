@@ -9,6 +9,8 @@ public final class UserPermission {
   public static final String FORCE = "force";
   public static final String TIER = "tier";
   public static final String PERIOD = "period";
+  public static final String FORCE_PAY = "force_pay";
+  public static final String EXPIRE = "expire";
 
   private UserPermission() {}
 }
