@@ -107,7 +107,7 @@ function activityRow(account, one, zone) {
   const net = legs.reduce((sum, leg) =>
     sum + BigInt(leg.amount) * (leg[account.normal] === account.id ? 1n : -1n), 0n)
   const reserves = one.kind === 'hold' || one.kind === 'raise' || one.status === 'pending'
-  const frees = one.kind === 'release' || one.status === 'refused'
+  const frees = one.kind === 'release' || one.kind === 'lower' || one.status === 'refused'
   const [sign, look] = reserves ? ['held ', 'soft'] : frees ? ['freed ', 'soft']
     : net > 0n ? ['+', 'good'] : [net < 0n ? '\u2212' : '', '']
   const last = legs.at(-1)
@@ -178,6 +178,20 @@ const limitsOf = (account, zone, signal) => paged('rule.list', { account: accoun
     `${money(rule.max, account)} ${rule.per === 'total' ? 'in total' : `per ${rule.per}`}`,
     money(rule.available, account), rule.resets_at && moment(zoned(rule.resets_at, zone))]) })
 
+/** The expiring accounts of a main account. @param {Account} account @param {string} zone
+ * @param {AbortSignal} signal */
+const creditOf = (account, zone, signal) => paged('account.list', { main: account.id }, signal, {
+  heads: `Account|Pays|Unused credit goes to|>Held|=Available|>Expires (${zone})`,
+  empty: 'This account has no expiring credit.',
+  rows: (page) => page.accounts.map((one) => [link('account', one.id), one.pays,
+    link('account', one.expires_to ?? ''), money(one.held, one), available(one),
+    one.expires_at && moment(zoned(one.expires_at, zone))]) })
+
+/** The terms of an expiring account. @param {Account} account @param {string} zone */
+const expiryNote = ({ main, pays, expires_at: at, expires_to: to }, zone) => main && at && to
+  && make('p', { id: 'expiry' }, 'Credit of ', link('account', main), ` for payments to ${pays} `
+    + `until ${moment(zoned(at, zone))} ${zone}. Unused credit goes to `, link('account', to), '.')
+
 /** The last balance chart, which a change of tab does not have to read again. */
 let drawn = { of: '', chart: make('div', '') }
 
@@ -201,6 +215,7 @@ export async function accountView(route) {
         rows: (page) => page.payments.map((one) => activityRow(account, one, zone)) })],
     statement: async () =>
       [timeSwitch(query, address), part(async () => statement(account, period(), route))],
+    ...account.expiring !== undefined && { credit: async () => [creditOf(account, zone, signal)] },
     holds: async () => [holds(signal, id)],
     approvals: async () => [pending(signal, id)],
     refused: async () => [refusals(signal, { ...period(), id: undefined, accounts: [id] })],
@@ -219,7 +234,9 @@ export async function accountView(route) {
     account.tier && badge(`tier ${account.tier}`, 'tier'), await freezeButton(account, signal)),
     account.state === 'frozen' && frozenNote(account, zone, signal),
     facts('figures', { Balance: money(account.posted, account), Held: money(account.held, account),
-      Available: available(account) }),
+      Available: available(account), 'Expiring credit': money(account.expiring, account),
+      [`Next expiry (${zone})`]: account.next_expiry && moment(zoned(account.next_expiry, zone)) }),
+    expiryNote(account, zone),
     periodForm(query, address), (from || to || tab === 'statement') && zoneWarning(zone),
     (from || to) && byEffective(query) && tab !== 'statement'
       && make('p', 'soft', 'This tab selects by ledger time. The statement uses effective time.'),

@@ -7,8 +7,8 @@ import { connect, scan, sleep } from './api.js'
 const FEED_ROWS = 20
 const PUSHED_PER_SECOND_MAX = 200
 const FEED_SILENCE_MS_MAX = 12000 // the node reports progress every 5 s
-const types = ['posted', 'held', 'released', 'expired', 'raised', 'pending', 'approved', 'refused']
-  .map((one) => `payment.${one}`)
+const types = ['posted', 'held', 'released', 'expired', 'raised', 'lowered', 'pending', 'approved',
+  'refused'].map((one) => `payment.${one}`)
 
 /** Returns an object that is kept current until the signal aborts. Its `events` are newest first,
  * and null until they have been read. @param {AbortSignal} signal */

@@ -18,7 +18,9 @@ function outcome(payment) {
     case 'pending': return `Not paid yet. It is refused unless it is approved by ${end}.`
     case 'refused': return `Refused at ${at}: ${reason(payment)}.`
     case 'held': return `Held at ${at}. ${stillHeld(payment)} is still held, and expires at ${end}.`
-    case 'posted': return `Posted at ${at}.`
+    case 'posted': return payment.kind === 'expiry' ? `Unused credit expired at ${at}.`
+      : `Posted at ${at}.`
+    case 'lowered': return `Lowered the hold at ${at}.`
     case 'raised': return `${onlyExtends(payment) ? 'Extended' : 'Raised'} the hold at ${at}. `
       + `It was then due to expire at ${end}.`
     default: return payment.kind === 'release' ? `Released the hold at ${at}.`
@@ -42,7 +44,8 @@ async function firstOf(payment) {
 /** What was held, captured and refunded. @param {Payment} first @param {Payment[]} captures
  * @param {boolean} complete whether these are all captures */
 function orderFigures({ kind, status, legs }, captures, complete) {
-  /** @param {'amount' | 'raised' | 'captured' | 'refunded'} name @param {Payment['legs']} of */
+  /** @param {'amount' | 'raised' | 'lowered' | 'captured' | 'excess' | 'refunded'} name
+   * @param {Payment['legs']} of */
   const column = (name, of = legs) => of.map((leg) => BigInt(leg[name] ?? 0))
   /** @param {bigint[]} one @param {bigint[]} other */
   const plus = (one, other, sign = 1n) => one.map((amount, index) => amount + sign * other[index])
@@ -57,8 +60,11 @@ function orderFigures({ kind, status, legs }, captures, complete) {
   const counted = legs.some((leg) => leg.refunded)
   const refunded = captures.reduce((before, one) => counted ? before
     : plus(before, column('refunded', one.legs)), column('refunded'))
-  return facts('figures', { Held: sum(held), Captured: sum(captured),
-    [status === 'held' ? 'Still held' : 'Freed']: sum(plus(held, captured, -1n)),
+  const [lowered, excess] = [column('lowered'), column('excess')]
+  return facts('figures', { Held: sum(held), ...lowered.some(Boolean) && { Lowered: sum(lowered) },
+    Captured: sum(captured), ...excess.some(Boolean) && { 'Beyond the hold': sum(excess) },
+    [status === 'held' ? 'Still held' : 'Freed']:
+      sum(plus(plus(held, excess), plus(captured, lowered), -1n)),
     ...(counted || complete) && { Refunded: sum(refunded),
       Net: sum(plus(captured, refunded, -1n)) } })
 }
@@ -97,7 +103,8 @@ export async function paymentView({ id, signal }) {
   const { legs, original, reference } = payment
   await learnScales([payment])
   if (payment.effective_at) await loadBooks()
-  const extras = /** @type {const} */ (['asked', 'raised', 'captured', 'refunded'])
+  const extras = /** @type {const} */ (
+    ['asked', 'raised', 'lowered', 'captured', 'excess', 'refunded'])
     .filter((name) => legs.some((leg) => leg[name]))
   const balance = (/** @type {string | undefined} */ amount, /** @type {object} */ leg) =>
     money(amount, leg) || (!payment.error && make('span', 'soft', 'not visible'))
@@ -107,7 +114,7 @@ export async function paymentView({ id, signal }) {
   heading((!onlyExtends(payment) && total(legs)) || 'No amount', statusOf(payment),
     isPending && (await decisions(signal))(payment)),
   make('p', '', outcome(payment)),
-  payment.status !== 'refused' && (!isPending || original)
+  payment.status !== 'refused' && payment.kind !== 'expiry' && (!isPending || original)
     && section('Order', part(() => wholeOrder(payment, signal))),
   legs.length > 0 && section('Legs', table(['From|To|=Amount', ...extras.map(capital),
     'Payer\u2019s balance after', 'Payee\u2019s balance after'].join('|>'),
@@ -118,6 +125,7 @@ export async function paymentView({ id, signal }) {
     Reference: reference && make('bdi', '', reference),
     Original: original && link('payment', original, payment.original_reference),
     Approvals: approvalsOf(payment), 'Sent by': payment.by, Forced: payment.force && 'Yes',
+    'Expiring credit afterwards': legs.length > 0 && money(payment.expiring, legs[0]),
     ...effectiveFact(payment), Seq: String(payment.seq),
     Metadata: metadata(payment) }))]
 }

@@ -11,7 +11,7 @@ export const PAYMENT_HEADS = 'Payment|Status|From|To|=Amount|>Time (UTC)'
 export const onlyExtends = ({ status, legs = [] }) =>
   status === 'raised' && legs.every((leg) => leg.amount === '0')
 export const kindOf = (/** @type {Partial<Payment>} */ one) =>
-  onlyExtends(one) ? 'extension' : one.kind
+  onlyExtends(one) ? 'extension' : one.kind === 'lower' ? 'reduction' : one.kind
 export const statusOf = (/** @type {Payment} */ one) =>
   badge(onlyExtends(one) ? 'extended' : one.status, one.status)
 
@@ -19,6 +19,7 @@ export const statusOf = (/** @type {Payment} */ one) =>
  * @param {Partial<Payment> & { id: string }} one */
 export function paymentName(one) {
   const [{ id, reference, original, original_reference: order }, kind] = [one, kindOf(one)]
+  if (kind === 'expiry') return link('payment', id, 'Expiry of credit')
   if (!original || !kind) return link('payment', id, reference)
   const origin = [' of ', link('payment', original, order)]
   return make('span', '', link('payment', id, reference ?? capital(kind)),
@@ -26,7 +27,8 @@ export function paymentName(one) {
 }
 
 export const stillHeld = (/** @type {Payment} */ { legs }) =>
-  total(legs, (leg) => BigInt(leg.amount) + BigInt(leg.raised ?? 0) - BigInt(leg.captured ?? 0))
+  total(legs, (leg) => BigInt(leg.amount) + BigInt(leg.raised ?? 0) + BigInt(leg.excess ?? 0)
+    - BigInt(leg.captured ?? 0) - BigInt(leg.lowered ?? 0))
 
 /** The first payer and payee, or those of the leg that was refused. @param {Payment} payment */
 function parties({ legs, error }) {
