@@ -47,7 +47,7 @@ struct batch_example {
     char currency[CURRENCY_CODE_BYTES_MAX + 1];
 };
 
-enum { BATCH_GAPS = 10 };
+enum { BATCH_GAPS = 11 };
 
 struct batch_file {
     struct buffer json;

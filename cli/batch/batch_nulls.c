@@ -17,6 +17,7 @@ static const struct {
             {"amount", "the hold is only extended"},
             {"keep", "the rest of the hold is released"},
             {"up_to", "the amount is not limited to the balance"},
+            {"use_expiring", "no expiring credit is spent"},
             {"conditions", "no condition is tested"},
             {"min", "it is not tested"},
             {"max", "it is not tested"},
@@ -66,7 +67,7 @@ static void null_keep(struct batch_parser *parser, const struct value *object, c
 static bool follows(const struct value *root)
 {
     return has(root, "refund") || has(root, "capture") || has(root, "raise") ||
-           has(root, "release");
+           has(root, "release") || has(root, "lower");
 }
 
 static bool lacks_amount(const struct value *root)
@@ -128,6 +129,7 @@ enum status batch_nulls_check(struct batch_parser *parser, const struct value *r
         null_keep(parser, leg, "up_to");
     }
     null_keep(parser, root, "hold_seconds");
+    null_keep(parser, root, "use_expiring");
     null_keep(parser, root, "conditions");
     for (const struct value *test = value_first(member(root, "conditions")); test != NULL;
          test = value_next(test)) {

@@ -25,7 +25,7 @@ const char *batch_state_name(enum batch_state state)
         [BATCH_OPEN] = "unsent",     [BATCH_POSTED] = "posted",     [BATCH_PENDING] = "pending",
         [BATCH_HELD] = "held",       [BATCH_CAPTURED] = "captured", [BATCH_RELEASED] = "released",
         [BATCH_EXPIRED] = "expired", [BATCH_REFUSED] = "refused",   [BATCH_UNKNOWN] = "unknown",
-        [BATCH_RAISED] = "raised"};
+        [BATCH_RAISED] = "raised",   [BATCH_LOWERED] = "lowered"};
     return names[state < ARRAY_COUNT(names) ? state : BATCH_OPEN];
 }
 

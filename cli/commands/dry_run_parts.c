@@ -15,7 +15,8 @@ enum use_kind { USE_DEBIT, USE_CREDIT, USE_REFUSED, USE_REFERENCE };
 struct use {
     char key[ACCOUNT_ID_BYTES_MAX + 1]; /* an account, or a space and a reference's digest */
     uint8_t kind;
-    bool posts; /* else the money is only held, and the payee cannot spend it */
+    bool posts;   /* else the money is only held, and the payee cannot spend it */
+    bool unbound; /* it is forced, or the ledger would choose another source for it */
     uint32_t index;
     uint32_t part;
     uint32_t subject; /* the number of its key */
@@ -60,9 +61,9 @@ static void use_add(struct dry_parts *parts, struct use use, struct text key, st
 /* Whether the line's amounts or checks depend on the state in other ways than by funds. */
 static bool line_depends(const struct value *line)
 {
-    static const char *const names[] = {"up_to",   "conditions", "refund",
-                                        "capture", "release",    "raise"};
-    bool depends = false;
+    static const char *const names[] = {"up_to",   "conditions", "refund", "capture",
+                                        "release", "raise",      "lower"};
+    bool depends = member_boolean(line, "use_expiring");
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         const struct value *value = member(line, names[i]);
         depends = depends || (value != NULL && value_kind(value) != VALUE_NULL);
@@ -98,8 +99,10 @@ void dry_parts_add(struct dry_parts *parts, uint32_t index, const struct value *
         use_add(parts, use, member_text(data, "account"), member_text(data, "needed"));
     }
     use.posts = text_equal(member_text(result, "would"), TEXT("posted"));
-    /* A capture or release of an older hold needs no funds. */
-    const bool is_funded = member(line, "capture") != NULL || member(line, "release") != NULL;
+    use.unbound = member_boolean(line, "force") || member_boolean(line, "use_expiring");
+    /* A capture, release or lower of an older hold needs no funds. */
+    const bool is_funded = member(line, "capture") != NULL || member(line, "release") != NULL ||
+                           member(line, "lower") != NULL;
     for (const struct value *leg = is_funded ? NULL : value_first(legs); leg != NULL;
          leg = value_next(leg)) {
         use.kind = USE_DEBIT;
@@ -187,7 +190,8 @@ static bool use_refuses(struct dry_parts *parts, const struct use *use,
                       "an earlier line has this reference");
         return true;
     }
-    if (!subject->limited || subject->needed <= 0 || subject->needed <= subject->available) {
+    if (use->unbound || !subject->limited || subject->needed <= 0 ||
+        subject->needed <= subject->available) {
         return false;
     }
     char amounts[2][AMOUNT_TEXT_BYTES];

@@ -22,6 +22,7 @@ const struct option get_options[] = {
 
 const struct option accounts_options[] = {
     {"--prefix", "TEXT", false, "list only accounts with this id prefix, sorted by id"},
+    {"--main", "ID", false, "list only the expiring accounts of this main account"},
     {"--at", POINT_VALUE, false, "show the state at this point: 2026-12-31 means the end of 2026"},
     MONTH_END_OPTION,
     EFFECTIVE_OPTIONS,

@@ -66,6 +66,38 @@ static const char *account_heads(const struct console *console)
                : "account|>posted|>held|>available|currency|normal|state|>entries";
 }
 
+/* A row of `account list --main`. */
+static void expiring_row(void *data, const struct value *account)
+{
+    account_row(data, account);
+    table_cell(data, member_time(account, "expires_at"));
+    table_cell(data, member_text(account, "pays"));
+    table_cell(data, member_text(account, "expires_to"));
+}
+
+/* Prints the terms of an expiring account, or the credit of a main account. */
+static void credit_print(struct console *console, const struct value *account)
+{
+    struct table table;
+    char amount[AMOUNT_TEXT_BYTES];
+    if (member(account, "main") != NULL) {
+        table_init(&table, "main account|expires (UTC)|pays|expires to");
+        table_cell(&table, member_text(account, "main"));
+        table_cell(&table, member_time(account, "expires_at"));
+        table_cell(&table, member_text(account, "pays"));
+        table_cell(&table, member_text(account, "expires_to"));
+    } else if (member(account, "expiring") != NULL) {
+        const uint8_t scale = (uint8_t)member_integer(account, "scale");
+        table_init(&table, ">expiring credit|next expiry (UTC)");
+        table_string(&table, member_amount(account, "expiring", scale, amount));
+        table_cell(&table, member_time(account, "next_expiry"));
+    } else {
+        return;
+    }
+    table_print(&table, console->out);
+    table_deinit(&table);
+}
+
 void account_print(struct console *console, const struct value *account)
 {
     struct table table;
@@ -77,6 +109,7 @@ void account_print(struct console *console, const struct value *account)
     if (tier.size > 0) {
         (void)fprintf(console->out, "tier %.*s\n", (int)tier.size, tier.data);
     }
+    credit_print(console, account);
     const bool erased = member_boolean(account, "metadata_erased");
     if (erased || member(account, "metadata") != NULL) {
         table_init(&table, "metadata");
@@ -113,6 +146,13 @@ enum client_exit account_get_run(struct console *console)
 enum client_exit account_list_run(struct console *console)
 {
     const char *prefix = args_value(&console->args, "--prefix", 0);
+    const char *main_id = args_value(&console->args, "--main", 0);
+    if (main_id != NULL && prefix != NULL) {
+        return console_usage(console, "--main cannot be combined with --prefix");
+    }
+    char heads[128];
+    (void)snprintf(heads, sizeof(heads), "%s%s", account_heads(console),
+                   main_id != NULL ? "|expires (UTC)|pays|expires to" : "");
     struct table table;
     struct buffer params;
     buffer_init(&params, MESSAGE_BYTES_MAX);
@@ -120,13 +160,16 @@ enum client_exit account_list_run(struct console *console)
     if (prefix != NULL) {
         json_field_string(&writer, "prefix", prefix);
     }
+    if (main_id != NULL) {
+        json_field_string(&writer, "main", main_id);
+    }
     enum client_exit end = point_option(console, &writer, "--at", "at");
     const struct list list = {.method = "account.list",
                               .rows = "accounts",
                               .params = {(const char *)params.data, params.size},
-                              .row = account_row,
+                              .row = main_id != NULL ? expiring_row : account_row,
                               .data = &table};
-    table_init(&table, account_heads(console));
+    table_init(&table, heads);
     if (end == CLIENT_DONE) {
         table_csv(&table,
                   args_has(&console->args, "--csv") && !console->json ? console->out : NULL);

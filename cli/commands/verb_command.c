@@ -8,6 +8,7 @@
 #include "cli/commands/rule_check.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/iso4217.h"
+#include "cli/console/point.h"
 #include "gateway/methods/field_json.h"
 #include "gateway/methods/method.h"
 #include "ledger/model/commands.h"
@@ -18,15 +19,22 @@
 
 /* ---- words and options ---------------------------------------------------------------------- */
 
+/* Unlike other times, the expiry of an account can be a date in the zone of the books. */
+static bool is_expiry(const struct field_spec *field)
+{
+    return strcmp(field->name, "expires_at") == 0;
+}
+
 /* "effective_at" as a word, EFFECTIVE_AT, or as an option, --effective-at. */
 static void field_label(const struct field_spec *field, char label[COMMAND_LABEL_BYTES])
 {
-    const size_t size = strlen(field->name);
+    const char *name = is_expiry(field) ? "expires" : field->name;
+    const size_t size = strlen(name);
     const size_t begin = field->required ? 0 : 2;
     assert(begin + size < COMMAND_LABEL_BYTES);
     memcpy(label, "--", 2);
     for (size_t i = 0; i <= size; i++) {
-        const char letter = field->name[i];
+        const char letter = name[i];
         label[begin + i] = field->required ? (char)toupper((unsigned char)letter)
                            : letter == '_' ? '-'
                                            : letter;
@@ -102,8 +110,15 @@ const struct verb *command_verb(struct command_verb *made, uint32_t kind)
         }
         char *value = made->values[i];
         field_json_option(field, value, COMMAND_LABEL_BYTES);
-        made->options[options_count] = (struct option){
-            .name = label, .value = value[0] != '\0' ? value : NULL, .help = field->text};
+        const char *help = field->text;
+        if (is_expiry(field)) {
+            assert(row->fields_count < COMMAND_FIELDS_MAX);
+            made->options[options_count++] = (struct option)ZONE_OPTION;
+            (void)snprintf(value, COMMAND_LABEL_BYTES, "DATE|TIME");
+            help = "when an expiring account expires; a date means the start of that day";
+        }
+        made->options[options_count] =
+            (struct option){.name = label, .value = value[0] != '\0' ? value : NULL, .help = help};
         options_count++;
         words_add(made, "%s[%s%s%s]", separator, label, value[0] != '\0' ? " " : "", value);
     }
@@ -147,8 +162,9 @@ static enum client_exit money_write(struct console *console, struct json_writer 
     currency = currency_upper(currency, code);
     /* The node reads the amount in the account's currency, whatever was meant here. */
     if (own.size > 0 && !text_equal(currency, own)) {
-        return console_usage(console, "%s '%.60s': the account is in %.*s", label, value,
-                             (int)own.size, own.data);
+        return console_usage(console, "%s '%.60s': the %s is in %.*s", label, value,
+                             field->type == TYPE_OVERDRAFT ? "account" : "limit", (int)own.size,
+                             own.data);
     }
     const enum client_exit end = console_scale(console, currency, &scale);
     if (end != CLIENT_DONE) {
@@ -179,8 +195,14 @@ static enum client_exit value_write(struct console *console, struct json_writer 
                                     struct text currency)
 {
     uint64_t number = 0;
-    if (field->type == TYPE_AMOUNT || field->type == TYPE_OVERDRAFT) {
+    if (field->type == TYPE_AMOUNT || field->type == TYPE_MAX || field->type == TYPE_OVERDRAFT) {
         return money_write(console, writer, field, value, currency);
+    }
+    if (is_expiry(field)) {
+        int64_t time_ns = 0;
+        const enum client_exit end = point_time(console, "--expires", false, &time_ns);
+        json_field_time(writer, field->name, end == CLIENT_DONE ? time_ns : 0);
+        return end;
     }
     if (field->type == TYPE_BOOLEAN &&
         (strcmp(value, "true") == 0 || strcmp(value, "false") == 0)) {
@@ -302,6 +324,8 @@ enum client_exit command_run(struct console *console)
     enum client_exit end = CLIENT_DONE;
     if (has_if_seq(row) && row->shown == SHOWN_ACCOUNT) {
         end = account_find(console, console->args.words[0], &found);
+    } else if (has_if_seq(row) && (row->shown == SHOWN_MANDATE || row->shown == SHOWN_RULE)) {
+        end = rule_find(console, console->args.words[0], &found);
     }
     if (end == CLIENT_DONE) {
         end = params_write(console, row, &found);
@@ -341,6 +365,10 @@ enum client_exit command_run(struct console *console)
         break;
     case SHOWN_MANDATE:
     case SHOWN_RULE:
+        if (has_if_seq(row)) {
+            rule_print(console, reply.result, console->out);
+        }
+        break;
     case SHOWN_ACCESS:
     case SHOWN_ERASURE:
     case SHOWN_PERIOD:

@@ -1,7 +1,7 @@
 /*
- * refund, capture, release and raise: each looks the payment up first, so that an amount in another
- * currency than it was paid in is noticed here. Who names a hold to be refunded means what was
- * captured of it. Then one request goes out, under one id: it may be sent again.
+ * refund, capture, release, raise and lower: each looks the payment up first, so that an amount in
+ * another currency than it was paid in is noticed here. Who names a hold to be refunded means what
+ * was captured of it. Then one request goes out, under one id: it may be sent again.
  */
 #include "base/check.h"
 #include "base/system/clock.h"
@@ -29,17 +29,26 @@ static const char *kind_of(const struct console *console)
     return strncmp(verb, "refund", strlen("refund")) == 0     ? "refund"
            : strncmp(verb, "capture", strlen("capture")) == 0 ? "capture"
            : strcmp(verb, "release") == 0                     ? "release"
+           : strcmp(verb, "lower") == 0                       ? "lower"
                                                               : "raise";
 }
 
-/* The ledger divides one amount over several legs only if they have the same payer. */
-static bool is_divisible(const struct console *console, const struct value *legs)
+static bool legs_share(const struct value *legs, const char *side)
 {
-    bool is = strcmp(kind_of(console), "raise") != 0;
-    for (const struct value *leg = value_first(legs); is && leg != NULL; leg = value_next(leg)) {
-        is = text_equal(member_text(leg, "debit"), member_text(value_first(legs), "debit"));
+    bool same = true;
+    for (const struct value *leg = value_first(legs); same && leg != NULL; leg = value_next(leg)) {
+        same = text_equal(member_text(leg, side), member_text(value_first(legs), side));
     }
-    return is;
+    return same;
+}
+
+/* Whether the ledger can divide one amount over the legs of the original. */
+static bool is_divisible(const struct console *console, const struct value *original)
+{
+    const struct value *legs = member(original, "legs");
+    return strcmp(kind_of(console), "raise") == 0
+               ? member_boolean(original, "use_expiring")
+               : legs_share(legs, "debit") || legs_share(legs, "credit");
 }
 
 /* A hold stands for its capture only while it has just one. */
@@ -81,14 +90,11 @@ static enum client_exit original_look(struct console *console, struct follow *fo
                           payment_captured(reply.result);
     const struct value *legs = member(reply.result, "legs");
     const uint32_t legs_count = legs == NULL ? 0 : value_count(legs);
-    if (follow->has_money && legs_count > 1 && !is_divisible(console, legs)) {
+    if (follow->has_money && legs_count > 1 && !is_divisible(console, reply.result)) {
         return console_usage(console,
                              "AMOUNT '%.80s': the payment has %u legs, each with its own amount: "
-                             "%s `amounts` to payment.create",
-                             follow->money.text, legs_count,
-                             strcmp(kind_of(console), "raise") == 0
-                                 ? "pass"
-                                 : "use refund-all or capture-all, or pass");
+                             "pass `amounts` to payment.create",
+                             follow->money.text, legs_count);
     }
     for (const struct value *leg = value_first(legs); leg != NULL; leg = value_next(leg)) {
         const struct text currency = member_text(leg, "currency");
@@ -127,6 +133,9 @@ static enum client_exit follow_read(struct console *console, struct follow *foll
         return console_usage(console, "--keep needs the AMOUNT to capture");
     }
     const char *verb = console->verb->name;
+    if (args_has(args, "--force") && !follow->has_money && strcmp(verb, "capture") == 0) {
+        return console_usage(console, "--force needs the AMOUNT to capture");
+    }
     if (!follow->has_money && (strcmp(verb, "refund") == 0 || strcmp(verb, "capture") == 0)) {
         (void)fprintf(console->errors,
                       "warning: %s without an amount %ss everything; use %s-amount or %s-all\n",
@@ -180,6 +189,7 @@ static const char *done_text(const char *verb, bool only_extends)
            : strcmp(verb, "refund") == 0  ? "refunded"
            : strcmp(verb, "capture") == 0 ? "captured"
            : strcmp(verb, "raise") == 0   ? "raised"
+           : strcmp(verb, "lower") == 0   ? "lowered"
                                           : "released";
 }
 
@@ -218,5 +228,6 @@ enum client_exit follow_run(struct console *console)
     if (!only_extends) {
         legs_print(console, member(reply.result, "legs"));
     }
+    expiring_print(console, reply.result);
     return payment_end(console, reply.result);
 }

@@ -89,6 +89,18 @@ enum client_exit notes_write(struct console *console, struct json_writer *writer
 
 static enum client_exit pay_shape(struct console *console, struct pay *pay)
 {
+    static const struct {
+        const char *option, *excludes;
+    } conflicts[] = {{"--use-expiring", "--up-to"}, {"--use-expiring", "--total"},
+                     {"--use-expiring", "--split"}, {"--use-expiring", "--leg"},
+                     {"--force", "--up-to"},        {"--force", "--total"}};
+    for (size_t i = 0; i < ARRAY_COUNT(conflicts); i++) {
+        if (args_has(&console->args, conflicts[i].option) &&
+            args_has(&console->args, conflicts[i].excludes)) {
+            return console_usage(console, "%s cannot be combined with %s", conflicts[i].option,
+                                 conflicts[i].excludes);
+        }
+    }
     pay->command.kind = COMMAND_PAYMENT;
     pay->command.payment = (struct payment){.id = pay->id,
                                             .short_form = true,
@@ -114,6 +126,12 @@ static enum client_exit pay_write(struct console *console, const struct pay *pay
     if (args_has(args, "--valid-until")) {
         json_field_string(&writer, "valid_until", args_value(args, "--valid-until", 0));
     }
+    if (args_has(args, "--force")) {
+        json_field_boolean(&writer, "force", true);
+    }
+    if (args_has(args, "--use-expiring")) {
+        json_field_boolean(&writer, "use_expiring", true);
+    }
     json_object_close(&writer);
     return CLIENT_DONE;
 }
@@ -138,6 +156,20 @@ static void further_legs_print(struct console *console, const struct payment *pa
     }
 }
 
+/* Prints the accounts that the ledger chose for a payment with --use-expiring. */
+static void sources_print(struct console *console, const struct pay *pay, const struct value *legs)
+{
+    for (const struct value *leg = value_first(legs); leg != NULL; leg = value_next(leg)) {
+        char amount[AMOUNT_TEXT_BYTES];
+        const struct text debit = member_text(leg, "debit");
+        if (!text_equal(member_text(leg, "amount"), TEXT("0"))) {
+            (void)fprintf(console->out, "from %.*s, %s %.*s\n", (int)debit.size, debit.data,
+                          member_amount(leg, "amount", pay->money.scale, amount),
+                          (int)pay->money.currency.size, pay->money.currency.data);
+        }
+    }
+}
+
 static void pay_print(struct console *console, const struct pay *pay, const struct value *result)
 {
     const struct text time = member_text(result, "time");
@@ -147,7 +179,8 @@ static void pay_print(struct console *console, const struct pay *pay, const stru
     const struct payment *payment = &pay->command.payment;
     const struct value *decided = member(result, "legs");
     amount_format((i128)payment->legs[0].amount, pay->money.scale, amount);
-    if (decided != NULL) {
+    const bool uses_expiring = args_has(&console->args, "--use-expiring");
+    if (decided != NULL && !uses_expiring) {
         (void)member_amount(value_first(decided), "amount", pay->money.scale, amount);
     }
     const struct text status = member_text(result, "status");
@@ -156,6 +189,7 @@ static void pay_print(struct console *console, const struct pay *pay, const stru
                   (int)pay->money.currency.size, pay->money.currency.data,
                   (long long)member_integer(result, "seq"), (int)time.size, time.data);
     further_legs_print(console, payment, value_first(decided));
+    sources_print(console, pay, uses_expiring ? decided : NULL);
     if (text_equal(status, TEXT("held"))) {
         const struct text ends = member_time(result, "ends_at");
         (void)fprintf(console->out, "the hold expires at %.*s UTC\n", (int)ends.size, ends.data);
@@ -180,6 +214,7 @@ static void pay_print(struct console *console, const struct pay *pay, const stru
         table_print(&table, console->out);
     }
     table_deinit(&table);
+    expiring_print(console, result);
 }
 
 enum client_exit pay_run(struct console *console)

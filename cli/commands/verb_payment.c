@@ -102,15 +102,30 @@ enum client_exit payment_captures(struct console *console, const struct uuid *ho
 
 /* ---- payment get --------------------------------------------------------------------------- */
 
+void expiring_print(struct console *console, const struct value *payment)
+{
+    const struct text currency = member_text(value_first(member(payment, "legs")), "currency");
+    char amount[AMOUNT_TEXT_BYTES];
+    uint8_t scale = 0;
+    if (member(payment, "expiring") != NULL && currency.size > 0 &&
+        console_scale(console, currency, &scale) == CLIENT_DONE) {
+        (void)fprintf(console->out, "expiring credit afterwards: %s %.*s\n",
+                      member_amount(payment, "expiring", scale, amount), (int)currency.size,
+                      currency.data);
+    }
+}
+
 static void payment_print(struct shown *shown, const struct value *payment)
 {
-    const struct text kind = member_text(payment, "kind");
+    const struct text kind =
+        member(payment, "kind") != NULL ? member_text(payment, "kind") : TEXT("payment");
+    char what[32];
+    (void)snprintf(what, sizeof(what), "%s%.*s", member_boolean(payment, "force") ? "forced " : "",
+                   (int)kind.size, kind.data);
     const struct text code = member_text(member(member(payment, "error"), "data"), "code");
     table_init(&shown->table, "payment|what|status|time (UTC)|ends (UTC)|follows|reference");
     table_cell(&shown->table, member_text(payment, "id"));
-    table_cell(&shown->table, member_boolean(payment, "force") ? TEXT("forced refund")
-                              : kind.size > 0                  ? kind
-                                                               : TEXT("payment"));
+    table_string(&shown->table, what);
     table_cell(&shown->table, code.size > 0 ? code : member_text(payment, "status"));
     table_cell(&shown->table, member_time(payment, "time"));
     table_cell(&shown->table, member_time(payment, "ends_at"));
@@ -124,14 +139,24 @@ static void payment_print(struct shown *shown, const struct value *payment)
 static void legs_print(struct shown *shown, const struct value *payment)
 {
     const bool is_hold = text_equal(member_text(payment, "kind"), TEXT("hold"));
-    table_init(&shown->table, is_hold ? "from|to|>amount|currency|>captured"
-                                      : "from|to|>amount|currency|>refunded");
+    bool adjusted = false; /* other holds keep the columns that scripts know */
+    for (const struct value *leg = value_first(member(payment, "legs")); leg != NULL;
+         leg = value_next(leg)) {
+        adjusted = adjusted || member(leg, "lowered") != NULL || member(leg, "excess") != NULL;
+    }
+    table_init(&shown->table, adjusted  ? "from|to|>amount|currency|>captured|>lowered|>excess"
+                              : is_hold ? "from|to|>amount|currency|>captured"
+                                        : "from|to|>amount|currency|>refunded");
     for (const struct value *leg = value_first(member(payment, "legs")); leg != NULL;
          leg = value_next(leg)) {
         char taken[AMOUNT_TEXT_BYTES];
         const uint8_t scale = leg_cells(shown, leg, 0);
         table_string(&shown->table,
                      member_amount(leg, is_hold ? "captured" : "refunded", scale, taken));
+        if (adjusted) {
+            table_string(&shown->table, member_amount(leg, "lowered", scale, taken));
+            table_string(&shown->table, member_amount(leg, "excess", scale, taken));
+        }
     }
     table_print(&shown->table, shown->console->out);
     table_deinit(&shown->table);
@@ -142,7 +167,7 @@ static void follower_row(void *data, const struct value *payment)
     struct shown *shown = data;
     const struct text status = member_text(payment, "status");
     const bool done = text_equal(status, TEXT("posted")) || text_equal(status, TEXT("released")) ||
-                      text_equal(status, TEXT("raised"));
+                      text_equal(status, TEXT("raised")) || text_equal(status, TEXT("lowered"));
     for (const struct value *leg = value_first(member(payment, "legs")); leg != NULL;
          leg = value_next(leg)) {
         table_cell(&shown->table, member_time(payment, "time"));
@@ -221,6 +246,7 @@ enum client_exit payment_get_run(struct console *console)
     const bool captured = payment_captured(reply.result);
     payment_print(&shown, reply.result);
     legs_print(&shown, reply.result);
+    expiring_print(console, reply.result);
     const struct text effective = member_text(reply.result, "effective_at");
     if (effective.size > 0) {
         char time[ZONE_TIME_BYTES];
@@ -337,7 +363,9 @@ static void hold_row(void *data, const struct value *hold)
     for (const struct value *leg = value_first(member(hold, "legs")); leg != NULL;
          leg = value_next(leg)) {
         table_cell(&shown->table, member_time(hold, "ends_at"));
-        (void)leg_cells(shown, leg, minor_of(leg, "captured"));
+        (void)leg_cells(shown, leg,
+                        minor_of(leg, "captured") - minor_of(leg, "excess") +
+                            minor_of(leg, "lowered"));
         table_cell(&shown->table, member_text(hold, "id"));
         table_cell(&shown->table, member_text(hold, "reference"));
         if (shown->waiting) {

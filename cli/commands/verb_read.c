@@ -44,10 +44,11 @@ static void history_side(struct history *history, const struct value *payment,
     const struct text kind = member_text(payment, "kind");
     const bool refused = member(payment, "error") != NULL; /* after it has waited */
     const bool holds = text_equal(kind, TEXT("hold")) || text_equal(kind, TEXT("raise"));
-    const char *sign = holds || payment_pending(payment)              ? "held "
-                       : text_equal(kind, TEXT("release")) || refused ? "freed "
-                       : is_debit == history->debit_normal            ? "+"
-                                                                      : "-";
+    const bool frees = text_equal(kind, TEXT("release")) || text_equal(kind, TEXT("lower"));
+    const char *sign = holds || payment_pending(payment)   ? "held "
+                       : frees || refused                  ? "freed "
+                       : is_debit == history->debit_normal ? "+"
+                                                           : "-";
     (void)snprintf(change, sizeof(change), "%s%s", sign,
                    member_amount(leg, "amount", history->scale, text));
     table_cell(&history->table, member_time(payment, "time"));
@@ -56,7 +57,12 @@ static void history_side(struct history *history, const struct value *payment,
          one = value_next(one)) {
         extends = extends && text_equal(member_text(one, "amount"), TEXT("0"));
     }
-    table_string(&history->table, extends ? "extended" : change);
+    /* An expiry reaches the history of its main account through a leg of 0. */
+    const bool notifies =
+        text_equal(kind, TEXT("expiry")) && text_equal(member_text(leg, "amount"), TEXT("0"));
+    table_string(&history->table, extends                ? "extended"
+                                  : notifies && is_debit ? "credit expired"
+                                                         : change);
     table_string(&history->table, member_amount(leg, is_debit ? "debit_balance" : "credit_balance",
                                                 history->scale, text));
     table_cell(&history->table, member_text(leg, is_debit ? "credit" : "debit"));

@@ -80,16 +80,19 @@ static void approvers_cell(struct table *table, const struct value *rule)
 static void options_cell(struct table *table, const struct value *rule)
 {
     char text[TIER_BYTES_MAX +
-              sizeof(", tier , restores, restores unapproved, exempts forced refunds")];
+              sizeof(", tier , restores, restores unapproved, exempts forced refunds"
+                     ", counts forced, counts all tiers")];
     const struct text tier = member_text(rule, "tier");
-    (void)snprintf(text, sizeof(text), "%s%.*s%s%s%s",
+    (void)snprintf(text, sizeof(text), "%s%.*s%s%s%s%s%s",
                    tier.size > 0                  ? ", tier "
                    : member(rule, "tier") != NULL ? ", no tier"
                                                   : "",
                    (int)tier.size, tier.size > 0 ? tier.data : "",
                    member_boolean(rule, "restores") ? ", restores" : "",
                    member_boolean(rule, "restores_unapproved") ? ", restores unapproved" : "",
-                   member_boolean(rule, "exempt_forced") ? ", exempts forced refunds" : "");
+                   member_boolean(rule, "exempt_forced") ? ", exempts forced refunds" : "",
+                   member_boolean(rule, "counts_forced") ? ", counts forced" : "",
+                   member_boolean(rule, "counts_all_tiers") ? ", counts all tiers" : "");
     table_string(table, text[0] != '\0' ? text + strlen(", ") : "");
 }
 
@@ -129,7 +132,7 @@ static void rule_row(void *data, const struct value *rule)
     options_cell(table, rule);
 }
 
-static void rule_print(struct console *console, const struct value *rule, FILE *out)
+void rule_print(struct console *console, const struct value *rule, FILE *out)
 {
     struct rules rules;
     rules_begin(&rules, console);
@@ -169,6 +172,42 @@ enum client_exit rule_list_run(struct console *console)
     end = end == CLIENT_DONE ? list_run(console, &list) : end;
     rules_end(&rules, end == CLIENT_DONE && !console->json ? console->out : NULL);
     return end;
+}
+
+/* No method reads one mandate or rule, so this searches the list. */
+enum client_exit rule_find(struct console *console, const char *id, struct account_found *found)
+{
+    const bool mandates = strncmp(console->verb->name, "mandate", strlen("mandate")) == 0;
+    struct text cursor = TEXT("");
+    enum client_exit end = console_currencies(console);
+    for (bool more = true; more && end == CLIENT_DONE; more = cursor.size > 0) {
+        struct reply reply;
+        struct json_writer writer = console_params(console);
+        json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
+        if (cursor.size > 0) {
+            json_field_text(&writer, "cursor", cursor);
+        }
+        json_object_close(&writer);
+        end = console_call(console, mandates ? "mandate.list" : "rule.list", &reply);
+        const struct value *page = end == CLIENT_DONE ? reply.result : NULL;
+        for (const struct value *one = value_first(member(page, mandates ? "mandates" : "rules"));
+             one != NULL; one = value_next(one)) {
+            if (text_equal(member_text(one, "id"), text_of(id))) {
+                const struct text currency = member_text(one, "currency");
+                (void)snprintf(found->currency, sizeof(found->currency), "%.*s", (int)currency.size,
+                               currency.data);
+                found->changed_seq = member_integer(one, "changed_seq");
+                return CLIENT_DONE;
+            }
+        }
+        cursor = member_text(page, "cursor");
+    }
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    (void)console_fail(console, "there is no active %s %.80s that you can read (not_found)",
+                       mandates ? "mandate" : "rule", id);
+    return CLIENT_REFUSED;
 }
 
 /* ---- what both have ------------------------------------------------------------------------- */
@@ -226,6 +265,12 @@ static struct json_writer params_begin(struct console *console, const char *id,
     }
     if (args_has(&console->args, "--exempt-forced")) {
         json_field_boolean(&writer, "exempt_forced", true);
+    }
+    if (args_has(&console->args, "--counts-forced")) {
+        json_field_boolean(&writer, "counts_forced", true);
+    }
+    if (args_has(&console->args, "--counts-all-tiers")) {
+        json_field_boolean(&writer, "counts_all_tiers", true);
     }
     if (limit->currency.size > 0) {
         json_field_text(&writer, "currency", limit->currency);
@@ -456,7 +501,8 @@ static enum client_exit twin_refuse(struct console *console, const struct giving
                 return console_fail(
                     console,
                     "%s already has mandate %.*s for these accounts, and a second one would not "
-                    "replace it: end it first (mandate end), or name the new one with --id",
+                    "replace it: change it (mandate update), end it first (mandate end), or name "
+                    "the new one with --id",
                     giving->holder, (int)id.size, id.data);
             }
             *others += text_equal(id, text_of(giving->id)) ? 0 : 1;

@@ -80,8 +80,15 @@ static const struct option erase_options[] = {
         "--dry-run", NULL, false, "show what would happen, and change nothing"                     \
     }
 
+#define USE_EXPIRING_OPTION                                                                        \
+    {                                                                                              \
+        "--use-expiring", NULL, false, "spend the expiring credit of FROM first"                   \
+    }
+
 static const struct option pay_options[] = {
     DRY_RUN_OPTION,
+    USE_EXPIRING_OPTION,
+    {"--force", NULL, false, "pay even from a frozen account or beyond its overdraft limit"},
     {"--id", "UUID", false, "payment id, a UUID (default: generated)"},
     {"--reference", "TEXT", false, "your own identifier, such as an order number; must be unique"},
     {"--metadata", "JSON", false, "JSON object to store with the payment"},
@@ -93,6 +100,7 @@ static const struct option pay_options[] = {
 
 static const struct option hold_options[] = {
     DRY_RUN_OPTION,
+    USE_EXPIRING_OPTION,
     {"--for", "SPAN", false,
      "time until the hold expires: 30s, 90m, 36h, 7d (default 7d, at most 400d)"},
     {"--id", "UUID", false, "hold id, a UUID (default: generated)"},
@@ -129,6 +137,8 @@ static const struct option capture_options[] = {
     FOLLOW_OPTIONS,
     EFFECTIVE_AT_OPTIONS,
     {"--keep", NULL, false, "keep the rest held, for later captures"},
+    {"--force", NULL, false,
+     "capture even more than is held, from a frozen account, or after the hold has ended"},
     OPTIONS_END};
 
 static const struct option capture_all_options[] = {FOLLOW_OPTIONS, EFFECTIVE_AT_OPTIONS,
@@ -214,7 +224,8 @@ static const struct option user_options[] = {
      "accounts the user can pay from: 'bank,customer:*' (default: ID and ID:*)"},
     {"--rate", "N", false, "requests per second at each node (default: no limit)"},
     {"--may", "WORD,...", false,
-     "further permissions: close, freeze, unfreeze, force, tier (own accounts), period"},
+     "further permissions: close, freeze, unfreeze, force, force_pay, expire, tier (own "
+     "accounts), period"},
     KEY_OPTIONS,
     OPTIONS_END};
 
@@ -251,7 +262,9 @@ static const struct option rule_options[] = {
     {"--restores", NULL, false, "return what a hold releases to the period that counted it"},
     {"--restores-unapproved", NULL, false, "return a pending payment that ends unpaid likewise"},
     {"--exempt-forced", NULL, false, "neither count nor refuse forced refunds"},
+    {"--counts-forced", NULL, false, "count forced payments and captures, but never refuse them"},
     {"--tier", "TIER", false, "limit only accounts of this tier; '' means those without one"},
+    {"--counts-all-tiers", NULL, false, "with --tier: also count what was paid in other tiers"},
     OPTIONS_END};
 
 static const struct option rules_options[] = {
@@ -281,8 +294,8 @@ static const struct verb verbs[] = {
     {"currency list", "", "list currencies", "", list_options, 0, 0, currency_list_run},
     {"account get", "ID", "show an account and its balances", "", get_options, 1, 1,
      account_get_run},
-    {"account list", "[--prefix TEXT] [--at DATE] [--csv]", "list accounts in the order of opening",
-     "", accounts_options, 0, 0, account_list_run},
+    {"account list", "[--prefix TEXT | --main ID] [--at DATE] [--csv]",
+     "list accounts in the order of opening", "", accounts_options, 0, 0, account_list_run},
     {"account freeze", "ID", "stop an account from sending; it can still receive", "", no_options,
      1, 1, account_state_run},
     {"account unfreeze", "ID", "let a frozen account send again", "", no_options, 1, 1,
@@ -307,6 +320,9 @@ static const struct verb verbs[] = {
      "A hold is never shortened, and ends at most 400 days after it was made. A retry after its\n"
      "end fails.\n",
      raise_options, 1, 3, follow_run},
+    {"lower", "HOLD \"AMOUNT CURRENCY\"", "free part of a hold",
+     "The hold keeps its id and its expiry. To free all of it, use release.\n", follow_options, 2,
+     3, follow_run},
     {"capture-amount", "HOLD \"AMOUNT CURRENCY\" [--keep]", "post part of a hold",
      "Without --keep, the hold ends and the rest is released.\n", capture_options, 2, 3,
      follow_run},
@@ -439,7 +455,7 @@ static const struct verb verbs[] = {
      "let a user pay from accounts that it does not own",
      "A holder that does not exist is created, and its API key is printed once on standard "
      "output.\n"
-     "A payment must satisfy every mandate of the holder that covers it, so end the old mandate "
+     "A payment must satisfy every mandate of the holder that covers it, so use mandate update "
      "to\n"
      "raise a limit. Mandates do not limit payments from the holder's own accounts; rules do.\n"
      "    payledger mandate create carol:bot --debit carol --max \"50.00 EUR\" --per day\n",
@@ -448,8 +464,7 @@ static const struct verb verbs[] = {
      rule_list_run},
     {"rule create", "ID --debit PATTERN --max AMOUNT [--per day] [--approvers USER,...]",
      "set a spending limit or require approvals on accounts",
-     "Rules also apply to administrators. To change a rule, create a new one, then end the old "
-     "one.\n"
+     "Rules also apply to administrators. To change a limit and keep its count, use rule update.\n"
      "    payledger rule create cap --debit 'customer:*' --max \"500.00 EUR\" --per day\n",
      rule_options, 1, 1, rule_create_run},
     {"rule list", "[--account ID]", "list active rules", "", rules_options, 0, 0, rule_list_run},

@@ -61,7 +61,7 @@ enum client_exit account_state_run(struct console *console);
 enum client_exit pay_run(struct console *console);
 /* --reference, --metadata and --effective-at, as fields of a payment. */
 enum client_exit notes_write(struct console *console, struct json_writer *writer);
-/* refund, capture, release */
+/* refund, capture, release, raise, lower */
 enum client_exit follow_run(struct console *console);
 enum client_exit payment_get_run(struct console *console);
 enum client_exit payment_list_run(struct console *console);
@@ -135,11 +135,18 @@ void account_not_empty_note(struct console *console, const struct reply *reply,
  */
 enum client_exit account_find(struct console *console, const char *id, struct account_found *found);
 
+/* The same for a mandate or rule, as the command's name says. It sets the currency and changed_seq,
+ * and learns all currencies for rule_print. */
+enum client_exit rule_find(struct console *console, const char *id, struct account_found *found);
+void rule_print(struct console *console, const struct value *rule, FILE *out);
+
 /* Patterns of accounts as people write them, "bank,customer:*", as a field. */
 void patterns_write(struct json_writer *writer, const char *name, const char *value);
 
 /* Asks for a payment by its id or its reference. */
 enum client_exit payment_look(struct console *console, const char *name, struct reply *reply);
+/* Prints the payment's `expiring`, if it has one. The scale of its currency must be known. */
+void expiring_print(struct console *console, const struct value *payment);
 /* Whether it is a hold of which something was captured. */
 bool payment_captured(const struct value *payment);
 

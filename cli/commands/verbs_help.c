@@ -21,14 +21,14 @@ static void options_print(FILE *out, const char *head, const struct option *opti
 }
 
 /* The overview's groups, everyday ones first, each with the first words of its commands. */
-enum { TOPIC_WORDS_MAX = 11 };
+enum { TOPIC_WORDS_MAX = 12 };
 static const struct {
     const char *title;
     const char *words[TOPIC_WORDS_MAX + 1];
 } topics[] = {
     {"payments",
-     {"pay", "payment", "refund-amount", "refund-all", "reserve", "reserve-more", "capture-amount",
-      "capture-all", "release", "holds", "batch"}},
+     {"pay", "payment", "refund-amount", "refund-all", "reserve", "reserve-more", "lower",
+      "capture-amount", "capture-all", "release", "holds", "batch"}},
     {"accounts and currencies", {"account", "currency"}},
     {"reports", {"history", "statement", "totals", "trial-balance", "events", "period"}},
     {"limits and approvals", {"waiting", "approve", "reject", "mandate", "rule"}},
