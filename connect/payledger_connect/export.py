@@ -140,7 +140,8 @@ def write_hledger(client: Client, start: int, end: int, options: Namespace) -> N
                     write_posting(account["id"], account["currency"], balance, balance)
     for payment in posted(client, start, end, options):
         reference = payment.get("reference", payment.get("original_reference", ""))
-        description = masked(reference).translate(DESCRIPTION)
+        description = "expired credit" if payment.get("kind") == "expiry" else \
+            masked(reference).translate(DESCRIPTION)
         day = local(payment["time"], zone)[:10]
         if options.effective and "effective_at" in payment:
             day += "=" + local(payment["effective_at"], zone)[:10]

@@ -137,15 +137,14 @@ class Copy:
         return comment, no_identity, owned
 
     def upgrade(self) -> None:
-        """Adds what release 0.2.0 left out. A user who may only write rows goes on without it."""
+        """Adds what earlier releases lack. A user who may only write rows goes on without it."""
         comment, no_identity, owned = self.check_version()
         if owned and no_identity:  # a published table cannot be updated without one
             self.connection.execute(f"ALTER TABLE {self.schema}.progress REPLICA IDENTITY FULL")
         if owned and comment is None:
             self.connection.execute(f"COMMENT ON TABLE {self.schema}.progress IS "
                                     f"'{VERSION_PREFIX}{SCHEMA_VERSION}'")
-        if owned:
-            postgres_views.create_missing(self.connection, self.schema)
+        postgres_views.bring_up_to_date(self.connection, self.schema, owned)
 
     def position(self) -> tuple[str | None, int]:
         """The stored cursor and seq. Within a transaction, the row stays locked."""

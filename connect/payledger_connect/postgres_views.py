@@ -27,35 +27,48 @@ BEGIN
 END $body$"""
 SETS_ACCOUNT_METADATA = ("type IN ('account.opened', 'account.updated') "
                          "AND coalesce(body->'metadata', body->'metadata_erased') IS NOT NULL")
+SETS_EXPIRY = ("type IN ('account.opened', 'account.updated') "
+               "AND body->>'expires_at' IS NOT NULL")
+# An event does not say how much of a capture was excess. While the hold lasts, a leg's excess is
+# the deepest point to which its running `rest` falls below zero. A `late` capture is all excess.
 HOLDS = """AS
-SELECT hold.payment_id, hold.seq, hold.time, hold.reference,
-    CASE WHEN life.ended IS NULL AND life.remainder > 0 THEN 'held'
-        WHEN life.captures > 0 THEN 'captured' ELSE life.ended END AS status,
-    life.ends_at, (leg.number - 1)::smallint AS leg, leg.body->>'debit' AS debit,
-    leg.body->>'credit' AS credit, leg.body->>'currency' AS currency,
-    (leg.body->>'amount')::numeric AS amount, part.raised, part.captured,
-    CASE WHEN life.ended IS NULL THEN (leg.body->>'amount')::numeric + part.raised - part.captured
-        ELSE 0 END AS held
+SELECT hold.payment_id, hold.seq, hold.time, hold.reference, leg.*
 FROM {0}.events hold
 CROSS JOIN LATERAL (
-    SELECT count(*) FILTER (WHERE kind = 'capture') AS captures,
-        max(body->>'status') FILTER (WHERE kind = 'release'
-            OR kind = 'capture' AND body->>'keep' IS DISTINCT FROM 'true') AS ended,
-        sum(CASE kind WHEN 'capture' THEN -total ELSE total END) AS remainder,
-        max((left(body->>'ends_at', 26) || 'Z')::timestamptz) AS ends_at,
-        array_agg(body->'legs') FILTER (WHERE kind = 'raise') AS raise_legs,
-        array_agg(body->'legs') FILTER (WHERE kind = 'capture') AS capture_legs
-    FROM (SELECT hold.body UNION ALL SELECT body FROM {0}.events
-            WHERE body->>'original' = hold.payment_id::text AND type <> 'payment.refused') step,
-        LATERAL (SELECT body->>'kind' AS kind, sum((value->>'amount')::numeric) AS total
-            FROM json_array_elements(body->'legs')) amounts
-    WHERE kind <> 'refund') life
-CROSS JOIN json_array_elements(hold.body->'legs') WITH ORDINALITY leg (body, number)
-CROSS JOIN LATERAL (SELECT
-    (SELECT coalesce(sum((legs->(leg.number::int - 1)->>'amount')::numeric), 0)
-        FROM unnest(life.raise_legs) legs) AS raised,
-    (SELECT coalesce(sum((legs->(leg.number::int - 1)->>'amount')::numeric), 0)
-        FROM unnest(life.capture_legs) legs) AS captured) part
+    SELECT CASE WHEN ended IS NULL AND sum(rest + covered) OVER () > 0 THEN 'held'
+            WHEN is_captured THEN 'captured' ELSE ended END AS status,
+        ends_at, (number - 1)::smallint AS leg, debit, credit, currency, amount, raised, captured,
+        CASE WHEN ended IS NULL THEN rest + covered ELSE 0 END AS held,
+        lowered, covered + captured_late AS excess
+    FROM (
+        SELECT number, max(part->>'debit') AS debit, max(part->>'credit') AS credit,
+            max(part->>'currency') AS currency, max(ends_at) AS ends_at,
+            max(status) FILTER (WHERE ends AND NOT late) AS ended,
+            bool_or(kind = 'capture' AND NOT late) AS is_captured,
+            sum(amount) FILTER (WHERE kind = 'hold') AS amount,
+            coalesce(sum(amount) FILTER (WHERE kind = 'raise'), 0) AS raised,
+            coalesce(sum(amount) FILTER (WHERE kind = 'lower'), 0) AS lowered,
+            coalesce(sum(amount) FILTER (WHERE kind = 'capture'), 0) AS captured,
+            coalesce(sum(amount) FILTER (WHERE late), 0) AS captured_late,
+            sum(change) AS rest, greatest(0, -min(rest) FILTER (WHERE NOT late)) AS covered
+        FROM (
+            SELECT step.*, number, part, amount, change, sum(change) OVER so_far AS rest,
+                count(*) FILTER (WHERE ends) OVER so_far > ends::int AS late
+            FROM (
+                SELECT seq, body->'legs' AS legs, body->>'kind' AS kind, body->>'status' AS status,
+                    (left(body->>'ends_at', 26) || 'Z')::timestamptz AS ends_at,
+                    body->>'kind' IN ('release', 'capture')
+                        AND body->>'keep' IS DISTINCT FROM 'true' AS ends
+                FROM (SELECT hold.seq, hold.body UNION ALL SELECT seq, body FROM {0}.events
+                    WHERE body->>'original' = hold.payment_id::text
+                        AND type <> 'payment.refused') event) step,
+                json_array_elements(legs) WITH ORDINALITY parts (part, number),
+                LATERAL (SELECT (part->>'amount')::numeric AS amount) given,
+                LATERAL (SELECT CASE WHEN kind IN ('hold', 'raise') THEN amount
+                    WHEN kind = 'release' THEN 0 ELSE -amount END AS change) signed
+            WHERE kind <> 'refund'
+            WINDOW so_far AS (PARTITION BY number ORDER BY seq)) steps
+        GROUP BY number) sums) leg
 WHERE hold.type = 'payment.held'"""
 # The kind, name and definition of each object, in the order of creation. {0} is the schema.
 DERIVED = [
@@ -88,22 +101,39 @@ DERIVED = [
         SELECT entries.*, time,
             coalesce((left(body->>'effective_at', 26) || 'Z')::timestamptz, time) AS effective_at
         FROM {0}.entries JOIN {0}.events USING (seq)"""),
+    ("INDEX", "events_by_expiry", f"ON {{0}}.events ((body->>'id'), seq) WHERE {SETS_EXPIRY}"),
+    ("VIEW", "expiring_accounts", f"""AS
+        SELECT body->>'id' AS account, body->>'main' AS main, body->>'pays' AS pays,
+            (SELECT (left(body->>'expires_at', 26) || 'Z')::timestamptz FROM {{0}}.events
+                WHERE {SETS_EXPIRY} AND body->>'id' = opened.body->>'id'
+                ORDER BY seq DESC LIMIT 1) AS expires_at,
+            body->>'expires_to' AS expires_to
+        FROM {{0}}.events opened WHERE {SETS_EXPIRY} AND type = 'account.opened'"""),
 ]
+# A view of an earlier release is outdated if it lacks this column. New columns go last, so that
+# replacing the view keeps its privileges and the views that users have built on it.
+NEWEST_COLUMNS = {"holds": "excess"}
 EXISTING = """
-SELECT relname, obj_description(oid, 'pg_class') FROM pg_class
+SELECT relname, obj_description(oid, 'pg_class'),
+    ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = pg_class.oid) FROM pg_class
     WHERE relnamespace = %(schema)s::regnamespace
-UNION ALL SELECT proname, obj_description(oid, 'pg_proc') FROM pg_proc
+UNION ALL SELECT proname, obj_description(oid, 'pg_proc'), '{}' FROM pg_proc
     WHERE pronamespace = %(schema)s::regnamespace"""
+AS_OWNER = "Run the program once as the owner of the schema and its tables"
 
 
-def create_missing(connection: psycopg.Connection[Any], schema: str) -> None:
-    """Creates the objects that the quoted `schema` lacks, within the caller's transaction.
+def bring_up_to_date(connection: psycopg.Connection[Any], schema: str, owned: bool) -> None:
+    """Creates the objects that the quoted `schema` lacks and replaces its outdated views, within
+    the caller's transaction. `owned` says whether this user owns the tables.
 
     The copy works without them, so a missing privilege or a name that a user took is only logged.
     """
-    comments = dict(connection.execute(EXISTING, {"schema": schema}).fetchall())
-    for kind, name, definition in DERIVED:
-        if name in comments:
+    rows = connection.execute(EXISTING, {"schema": schema}).fetchall()
+    comments = {name: comment for name, comment, _ in rows}
+    outdated = {name for name, comment, columns in rows if comment == MARK
+                and name in NEWEST_COLUMNS and NEWEST_COLUMNS[name] not in columns}
+    for kind, name, definition in DERIVED if owned else []:
+        if name in comments and name not in outdated:
             if comments[name] != MARK:
                 log(f"{schema}.{name} is your own, so it stays. Rename it and restart to get the "
                     f"{kind.lower()} of payledger-connect")
@@ -113,10 +143,15 @@ def create_missing(connection: psycopg.Connection[Any], schema: str) -> None:
             with connection.transaction():
                 connection.execute(
                     f"SET LOCAL statement_timeout = 0; "  # an index of a large copy takes minutes
-                    f"CREATE {kind} {name if kind == 'INDEX' else qualified} "
+                    f"CREATE {'OR REPLACE ' * (name in outdated)}{kind} "
+                    f"{name if kind == 'INDEX' else qualified} "
                     f"{definition.replace('{0}', schema)}; "
                     f"COMMENT ON {kind} {qualified} IS '{MARK}'")
+            outdated.discard(name)
         except (errors.InsufficientPrivilege, errors.UndefinedFunction) as error:
             log(f"copying without the {kind.lower()} {qualified}: {error.diag.message_primary}. "
-                "Run the program once as the owner of the schema and its tables")
-            return
+                + AS_OWNER)
+            break
+    for name in outdated:
+        log(f"warning: the view {schema}.{name} is from an earlier release, and can show wrong "
+            f"amounts. {AS_OWNER}")

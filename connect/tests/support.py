@@ -108,6 +108,34 @@ def add_history(client, url):
     return add_user(client, "viewer", "read", ["ann"])
 
 
+def add_cards_and_credit(client):
+    """Follows add_history with lowered holds, forced debits and credit that expires, in March."""
+    def create(**fields):
+        return client.call("payment.create", {"id": new_id(), **fields})["id"]
+
+    client.account.open(id="cy", currency="EUR")
+    pay(client, credit="cy", amount=1000, reference="cy")
+    for name, day in (("cy:plan", 20), ("cy:pack", 25)):
+        client.account.open(id=name, currency="EUR", main="cy", pays="shop", expires_to="empty",
+                            expires_at=f"2100-03-{day}T00:00:00Z")
+        pay(client, credit=name, amount=500, reference=name)
+    client.account.update(id="cy:plan", expires_at="2100-03-10T00:00:00Z")
+    spend = {"debit": "cy", "credit": "shop", "use_expiring": True}
+    hold = create(**spend, amount=300, hold_seconds=600)
+    create(lower=hold, amount=100)
+    sale = create(capture=hold, amount=250, force=True)
+    create(lower=create(**spend, amount=50, hold_seconds=86400 * 90), amount=20)
+    client.cluster.clock(advance_to="2100-03-15T00:00:00Z")
+    create(refund=sale, amount=40)
+    create(**spend, amount=1700, force=True, reference="forced")
+    payout = create(debit="shop", credit="bank", amount=100, hold_seconds=600, reference="late")
+    create(lower=payout, amount=10)
+    create(release=payout)
+    create(capture=payout, amount=120, force=True)
+    client.cluster.clock(advance_to="2100-04-02T00:00:00Z")
+    wait_until("the expiries", lambda: client.account.get(id="empty")["posted"] == 260)
+
+
 def unpack_release(folder, commit):
     """The path of the program of a release."""
     archive = subprocess.check_output(["git", "archive", commit, "connect", "sdk/python"], cwd=TOP)

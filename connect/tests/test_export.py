@@ -13,7 +13,8 @@ from xml.etree import ElementTree
 
 from cluster import free_ports
 from payledger import __version__, new_id, parse_amount
-from support import PROGRAM, TOP, Case, add_history, add_user, open_books, pay
+from support import (PROGRAM, TOP, Case, add_cards_and_credit, add_history, add_user, open_books,
+                     pay)
 
 SCHEMA = Path(os.environ.get("PAYLEDGER_CAMT_SCHEMA")
               or Path(os.environ.get("PAYLEDGER_DATA", ""), "camt.053.001.08.xsd"))
@@ -356,6 +357,40 @@ class Full(ExportCase):
         self.assertEqual(subprocess.check_output(
             [self.folder / "bin/payledger-connect", "export", "csv", "--node", self.nodes],
             env={"PYTHONPATH": self.folder}).decode(), self.connect("export", "csv").out)
+
+
+class FullCredit(Case):
+    """Lowered holds, excesses, legs of 0 and expiries."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.share_ledger()
+        add_history(cls.client, cls.nodes)
+        add_cards_and_credit(cls.client)
+
+    def test_csv_and_hledger_give_the_balances(self):
+        sums, rows = Counter(), self.connect("export", "csv", "--from", "2100-03-01").rows()
+        for row in rows:
+            sums[row["debit"]] -= parse_amount(row["amount"], 2)
+            sums[row["credit"]] += parse_amount(row["amount"], 2)
+        self.assertEqual([sums[one] for one in ("cy", "cy:plan", "cy:pack", "empty")],
+                         [-200, 30, 0, 260])
+        self.assertEqual({row["kind"] for row in rows}, {"", "capture", "refund", "expiry"})
+        journal = self.connect("export", "hledger").out
+        self.assertEqual(Full.hledger(self, journal, "check").stderr, "")
+        self.assertIn("2.60", Full.hledger(self, journal, "balance", "desc:expired credit").stdout)
+
+    def test_camt053_and_reconcile_have_only_the_lines_that_move_money(self):
+        for name, kinds in (("cy", ["payment"] * 2),
+                            ("cy:plan", ["payment", "capture", "expiry", "refund", "expiry"])):
+            text = self.connect("export", "camt053", name, "--month", "2100-03").out
+            self.assertEqual([one.text for one in ElementTree.fromstring(text).iterfind(
+                ".//{*}Prtry/{*}Cd")], kinds)
+        (path := self.folder / "bank.csv").write_text(
+            "date,amount,currency,reference\n2100-03-02,10.00,EUR,cy\n2100-03-02,5.00,EUR,cy:plan\n"
+            "2100-03-02,5.00,EUR,cy:pack\n2100-03-15,-1.20,EUR,late\n")
+        rows = self.connect("reconcile", "bank", path, "--month", "2100-03").rows()
+        self.assertEqual([row["verdict"] for row in rows], ["matched"] * 4)
 
 
 class Times(Case):

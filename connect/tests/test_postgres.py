@@ -2,13 +2,14 @@
 import asyncio
 import itertools
 import json
+import random
 import sys
 from decimal import Decimal
 from unittest import mock
 
 from payledger import LedgerError, new_id
-from support import (AMOUNT_MAX, METADATA, ODD_TEXTS, Case, add_history, add_user, open_books, pay,
-                     unpack_release, wait_until)
+from support import (AMOUNT_MAX, METADATA, ODD_TEXTS, Case, add_cards_and_credit, add_history,
+                     add_user, open_books, pay, unpack_release, wait_until)
 
 
 class Quick(Case):
@@ -74,7 +75,7 @@ class Full(Case):
         self.query(f"UPDATE {self.schema}.accounts SET posted = {1 - 2 ** 126}")  # the limit fits
         copier.stop()
 
-    def check_holds(self):
+    def check_holds(self, columns=("raised", "captured", "lowered", "excess")):
         """The view agrees with the ledger about every leg of every hold."""
         self.catch_up()
         holds = [self.client.payment.get(id=event["id"])
@@ -82,15 +83,16 @@ class Full(Case):
         expected = []
         for hold in holds:
             for number, leg in enumerate(hold["legs"]):
-                raised, captured = leg.get("raised", 0), leg.get("captured", 0)
-                held = leg["amount"] + raised - captured if hold["status"] == "held" else 0
+                left = leg["amount"] + sum(sign * leg.get(name, 0) for name, sign in (
+                    ("raised", 1), ("excess", 1), ("captured", -1), ("lowered", -1)))
                 expected.append((hold["id"], hold["status"], hold["ends_at"][:26], number,
-                                 leg["debit"], leg["credit"], leg["amount"], raised, captured,
-                                 held))
+                                 leg["debit"], leg["credit"], leg["amount"],
+                                 left if hold["status"] == "held" else 0,
+                                 *(leg.get(name, 0) for name in columns)))
         self.assertCountEqual(self.query(f"""
             SELECT payment_id::text, status,
                 to_char(ends_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US'), leg, debit,
-                credit, amount, raised, captured, held FROM {self.schema}.holds"""), expected)
+                credit, amount, held, {', '.join(columns)} FROM {self.schema}.holds"""), expected)
         return {hold["status"] for hold in holds}
 
     def test_effective_entries_add_up_to_the_balances_by_effective_time(self):
@@ -122,14 +124,47 @@ class Full(Case):
         legs = [{"debit": "bank", "credit": name, "amount": 100} for name in ("ann", "shop")]
         steps = [("capture", {"amounts": [100, 0], "keep": True}),
                  ("capture", {"amounts": [0, 100], "keep": True}), ("capture", {"amount": 30}),
-                 ("raise", {"amounts": [0, 7]}), ("raise", {"hold_seconds": 9000}), ("release", {})]
-        for pair in itertools.product(steps, repeat=2):
-            hold = create(legs=legs, hold_seconds=3600)
-            for name, fields in pair:
+                 ("raise", {"amounts": [0, 7]}), ("raise", {"hold_seconds": 9000}), ("release", {}),
+                 ("lower", {"amounts": [40, 0]}), ("capture", {"amounts": [150, 5], "force": True}),
+                 ("capture", {"amounts": [120, 0], "force": True, "keep": True})]
+        chance, holds = random.Random(1), []
+        for series in [*itertools.product(steps, repeat=2),
+                       *(chance.choices(steps, k=5) for _ in range(40))]:
+            holds.append(hold := create(legs=legs, hold_seconds=3600))
+            for name, fields in series:
                 create(**{name: hold}, **fields)
         self.assertEqual(self.check_holds(), {"held", "captured", "released", "expired"})
         self.client.cluster.clock(advance_to="2100-03-02T02:00:00Z")
         self.check_holds()
+        for hold in holds:
+            self.assertTrue(create(capture=hold, amounts=[3, 0], force=True))
+        self.check_holds()
+
+    def test_the_views_of_release_0_4_0_are_replaced_and_keep_their_dependents(self):
+        self.new_ledger()
+        add_history(self.client, self.nodes)
+        old = self.start("postgres", self.server.conninfo,
+                         program=unpack_release(self.folder, "4afd7926"))
+        old.wait_log("copying")
+        add_cards_and_credit(self.client)
+        self.check()
+        old.stop()
+        self.query("CREATE VIEW payledger.mine AS SELECT sum(held) FROM payledger.holds; "
+                   "CREATE ROLE clerk LOGIN; GRANT USAGE ON SCHEMA payledger TO clerk; "
+                   "GRANT ALL ON ALL TABLES IN SCHEMA payledger TO clerk")
+        self.assertNotEqual(self.query("SELECT * FROM payledger.mine"), [(30,)])
+        clerk = self.start("postgres", f"{self.server.conninfo} user=clerk")
+        clerk.wait_log("holds is from an earlier release")
+        clerk.stop()
+        self.assertNotIn("earlier release", self.copier().log())
+        self.check_holds()
+        self.assertEqual(self.query("SELECT has_table_privilege('clerk', 'payledger.holds', "
+                                    "'SELECT'), * FROM payledger.mine"), [(True, 30)])
+        self.assertCountEqual(self.query(
+            "SELECT account, main, pays, to_char(expires_at AT TIME ZONE 'UTC', 'MM-DD'), "
+            "expires_to FROM payledger.expiring_accounts"),
+            [("cy:plan", "cy", "shop", "03-10", "empty"),
+             ("cy:pack", "cy", "shop", "03-25", "empty")])
 
     def test_metadata_is_searched_through_an_index(self):
         def search(view, column, wanted):
@@ -209,7 +244,7 @@ class Full(Case):
             copier = self.start("postgres", self.server.conninfo, **release)
             copier.wait_log("copying")
             self.check()
-            self.check_holds()
+            self.check_holds(("raised", "captured"))
             copier.stop()
 
     def test_erasures_are_applied_also_if_release_0_2_0_copied_them(self):

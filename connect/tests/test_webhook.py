@@ -19,7 +19,8 @@ from unittest import mock
 
 from cluster import free_ports, slow
 from payledger_connect.webhook import Secrets, retry_after
-from support import METADATA, TOP, Case, add_history, open_books, pay, unpack_release, wait_until
+from support import (METADATA, TOP, Case, add_cards_and_credit, add_history, open_books, pay,
+                     unpack_release, wait_until)
 
 OLD, NEW = ("whsec_" + base64.b64encode(bytes([n]) * 32).decode() for n in (1, 255))
 QUICK = "webhook.BACKOFF_SECONDS_MIN = 0.01"
@@ -108,6 +109,7 @@ class Quick(WebhookCase):
 
     def test_every_final_event_arrives_as_the_protocol_has_it(self):
         add_history(self.client, self.nodes)
+        add_cards_and_credit(self.client)
         self.start(*self.command("--from", "0"))
         self.wait_delivered()
         with urllib.request.urlopen(urllib.request.Request(
