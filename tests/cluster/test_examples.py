@@ -1,15 +1,17 @@
 """What examples/ promises: the programs there work as they stand, whatever ends meanwhile."""
 import asyncio
+import json
 import os
 import sqlite3
 import subprocess
 import sys
 import tempfile
+import uuid
 
 from api_keys import close, new_user
 from book import Book
 from client import payment
-from command_line import town
+from command_line import pay_tool, town
 from example_programs import addresses, example
 from harness import TREE, case
 
@@ -31,6 +33,85 @@ async def the_marketplace_passes_its_tests(run):
 @case(60)
 async def the_recipes_pass_their_tests(run):
     await passes_its_tests(run, "recipes")
+
+
+@case(60)
+async def the_prepaid_service_passes_its_tests(run):
+    await passes_its_tests(run, "prepaid")
+
+
+async def feed_while_the_leader_dies(cluster, command, env, lines):
+    """Sends all lines to a program that replies to each, and kills the leader after a third."""
+    leader = await cluster.leader()
+    program = await asyncio.create_subprocess_exec(*command, env=env, stdin=subprocess.PIPE,
+                                                   stdout=subprocess.PIPE)
+    program.stdin.write("".join(f"{line}\n" for line in lines).encode())
+    program.stdin.close()
+    replies = []
+    async for reply in program.stdout:
+        replies.append(reply.decode().strip())
+        if len(replies) == len(lines) // 3:
+            cluster.kill(leader)
+    assert await program.wait() == 0 and len(replies) == len(lines), replies[-3:]
+    cluster.start(leader)
+    await cluster.wait_equal()
+    return replies
+
+
+PREPAID_DRIVER = """
+import datetime, sys, uuid
+from payledger import Client
+from prepaid import Prepaid, set_up
+service = Prepaid(Client.with_key(set_up(Client())), uuid.uuid4())
+service.add_customer("acme")
+service.top_up("acme", "ch_1", 1000)
+service.sell_pack("acme", "ch_2", 500, datetime.datetime(2200, 1, 1, tzinfo=datetime.UTC))
+for request in sys.stdin.read().split():
+    service.reserve("acme", request, 5)
+    service.settle(request, 8)
+    service.refund(request, request, 1)
+    print(*service.balance("acme"), flush=True)
+"""
+
+
+@case(90, slow=True)
+async def the_prepaid_service_survives_a_killed_leader(run):
+    cluster = await run.started()
+    replies = await feed_while_the_leader_dies(
+        cluster, [sys.executable, "-B", "-c", PREPAID_DRIVER],
+        {"PYTHONPATH": f"{TREE}/sdk/python:{TREE}/examples/prepaid",
+         "PAYLEDGER_NODES": ",".join(addresses(cluster))}, range(90))
+    assert [sum(map(int, one.split())) for one in replies] == list(range(1493, 869, -7)), replies
+    assert replies[-1] == "0 870"
+
+
+@case(300, slow=True)
+async def the_card_programme_passes_its_tests_and_survives_a_killed_leader(run):
+    async def output(*command):
+        done = await asyncio.to_thread(subprocess.run, command, env=env, capture_output=True,
+                                       text=True, cwd=f"{TREE}/examples/cards", check=False)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout.strip()
+
+    cluster = await run.started()
+    cards = os.path.join(cluster.dir, "cards")
+    env = {"PATH": os.environ["PATH"], "HOME": cluster.dir, "GOCACHE": f"{TREE}/build/go-cache",
+           "GOFLAGS": "-buildvcs=false", "GOPROXY": "off", "CARDS_NAMESPACE": str(uuid.uuid4()),
+           "PAYLEDGERD": os.path.abspath(run.binary("payledgerd")),
+           "PAYLEDGER_NODES": ",".join(addresses(cluster))}
+    await output("go", "test", "-count=1", "-vet=off")
+    await output("go", "build", "-o", cards)
+    key = await output(cards, "-set-up")
+    await output(cards, "-issue", "7")
+    pay_tool(cluster, "pay", "bank", "card:7", "100.00 EUR")
+    steps = (("authorization", 50), ("increment", 20), ("partial_reversal", 30), ("clearing", 45),
+             ("clearing", 45), ("refund", 4))
+    replies = await feed_while_the_leader_dies(cluster, [cards], {**env, "PAYLEDGER_KEY": key}, [
+        json.dumps({"type": kind, "id": str(n), "original": str(n), "card": "7",
+                    "amount": str(cents)}) for n in range(60) for kind, cents in steps])
+    assert set(replies) == {"approved"}, set(replies)
+    card = json.loads(pay_tool(cluster, "account", "get", "card:7", "--json").stdout)
+    assert (card["posted"], card["held"]) == (str(10000 - 60 * 41), "0"), card
 
 
 def balance(path, account):

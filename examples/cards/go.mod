@@ -1,0 +1,7 @@
+module cards
+
+go 1.19
+
+require payledger v0.0.0
+
+replace payledger => ../../sdk/go

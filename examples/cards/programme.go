@@ -1,0 +1,66 @@
+package main
+
+import (
+	"context"
+
+	"payledger"
+)
+
+// monthlyLimits has the first limit of each tier, in cents. New cards have the tier basic.
+var monthlyLimits = map[string]int64{"basic": 15000, "verified": 90000}
+
+// setUp creates the accounts, the limits and the issuer's user, and returns that user's API key.
+// It needs an administrator.
+func setUp(ctx context.Context, admin *payledger.Client) (string, error) {
+	if _, err := admin.Currency.Define(ctx, currency, 2); err != nil {
+		return "", err
+	}
+	// The network can refund a purchase after the programme has settled with it.
+	for _, account := range []payledger.AccountOpenParams{
+		{ID: "bank", Currency: currency, Normal: payledger.NormalSideDebit},
+		{ID: network, Currency: currency, Overdraft: payledger.Unlimited},
+	} {
+		if _, err := admin.Account.Open(ctx, account); err != nil {
+			return "", err
+		}
+	}
+	for tier, cents := range monthlyLimits {
+		_, err := admin.Rule.Create(ctx, payledger.RuleCreateParams{ID: tier, Tier: payledger.Ptr(tier),
+			Debit: "card:*", Credit: network, Currency: currency, Max: payledger.Units(cents),
+			Per:            payledger.LimitPeriodMonth,
+			Restores:       true,                // a reversal returns to the limit
+			CountsForced:   payledger.Ptr(true), // a clearing counts, and is never refused
+			CountsAllTiers: true})               // a change of tier keeps the month's spending
+		if err != nil {
+			return "", err
+		}
+	}
+	key, fingerprint := payledger.NewKey()
+	_, err := admin.User.Create(ctx, payledger.UserCreateParams{ID: "issuer", Fingerprint: fingerprint,
+		Role: payledger.UserRolePay, Accounts: []string{"card:*", network},
+		May: []string{payledger.UserPermissionForcePay, payledger.UserPermissionFreeze, payledger.UserPermissionTier}})
+	return key, err
+}
+
+func (s *issuer) issue(ctx context.Context, card string) error {
+	_, err := s.client.Account.Open(ctx, payledger.AccountOpenParams{ID: "card:" + card,
+		Currency: currency, Tier: payledger.Ptr("basic")})
+	return err
+}
+
+func (s *issuer) setTier(ctx context.Context, card, tier string) error {
+	_, err := s.client.Account.Update(ctx, payledger.AccountUpdateParams{ID: "card:" + card, Tier: &tier})
+	return err
+}
+
+func (s *issuer) freeze(ctx context.Context, card string) error {
+	_, err := s.client.Account.Update(ctx, payledger.AccountUpdateParams{ID: "card:" + card,
+		State: payledger.AccountStateFrozen})
+	return err
+}
+
+// setLimit changes the monthly limit of a tier. What its cards have spent stays counted.
+func setLimit(ctx context.Context, admin *payledger.Client, tier string, cents int64) error {
+	_, err := admin.Rule.Update(ctx, payledger.RuleUpdateParams{ID: tier, Max: payledger.Units(cents)})
+	return err
+}
