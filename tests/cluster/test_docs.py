@@ -79,7 +79,8 @@ async def recipes_are_true(run):
 
 @case(60, slow=True)
 async def guides_are_true(run):
-    for name in ("batch-files", "limits-and-approvals", "migrate", "month-end"):
+    for name in ("batch-files", "cards", "limits-and-approvals", "migrate", "month-end",
+                 "prepaid-credit"):
         await replay_on_new_cluster(run, [f"docs/guides/{name}.md"])
 
 
