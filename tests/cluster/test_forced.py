@@ -37,12 +37,13 @@ async def one_call_books_a_clearing_whatever_became_of_its_hold(run):
         await node.pay(other, late, forced(released, 50), forced(tipped, 5))
         assert await state(node, "ann", "shop") == [(-255, 0), (375, 0)]
         got = [await node.get(one) for one in (tipped, expired, released)]
-        assert [(one["status"], *amounts(one, "captured"), *amounts(one, "excess")) for one in got] \
-            == [("captured", 125, 25), ("expired", 200, 200), ("released", 50, 50)], got
+        rows = [(one["status"], *amounts(one, "captured"), *amounts(one, "excess")) for one in got]
+        assert rows == [("captured", 125, 25), ("expired", 200, 200), ("released", 50, 50)], got
         assert (await node.call("payment.get", {"reference": "auth"}))["id"] == other["id"]
         await node.client.refused(CREATE, follow("capture", expired), "hold_ended")
         await node.pay(follow("refund", late, amount="150"))
-        assert amounts(await node.call(CREATE, follow("refund", expired, all_captures=True))) == [50]
+        rest = await node.call(CREATE, follow("refund", expired, all_captures=True))
+        assert amounts(rest) == [50]
         await node.client.refused(CREATE, follow("refund", late), "exceeds_original")
 
 

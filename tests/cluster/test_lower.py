@@ -54,7 +54,8 @@ async def a_total_takes_in_leg_order_and_returns_in_reverse(run):
         await node.pay(payment("bank", "bonus", 70))
         sale = legs_payment(leg("bonus", "shop", 70), leg("ann", "shop", 230), hold_seconds=600)
         capture = follow("capture", sale, amount="100")
-        done = await node.pay(sale, lower(sale, 30), capture, follow("refund", capture, amount="50"))
+        done = await node.pay(sale, lower(sale, 30), capture,
+                              follow("refund", capture, amount="50"))
         assert [amounts(one) for one in done[1:]] == [[0, 30], [70, 30], [20, 30]], done
         assert (await node.call(CREATE, capture))["replayed"]
         mixed = legs_payment(leg("ann", "shop", 5), leg("bank", "fees", 5))

@@ -21,8 +21,9 @@ async def clearings_and_credit_come_back_with_their_amounts(run):
         sale = payment("ann", "shop", 20, use_expiring=True)
         clearing = follow("capture", outgrown, amount="130", force=True)
         await node.pay(follow("lower", kept, amount="3"), late, lowered, sale, outgrown,
-                       follow("lower", lowered, amount="20"), follow("raise", outgrown, amount="50"),
-                       clearing, follow("refund", clearing, amount="70"),
+                       follow("lower", lowered, amount="20"),
+                       follow("raise", outgrown, amount="50"), clearing,
+                       follow("refund", clearing, amount="70"),
                        follow("refund", sale, amount="5"))
         await node.clock(NEXT_DAY)
         await node.pay(payment("ann", "shop", 900, reference="auth"),
