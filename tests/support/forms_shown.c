@@ -33,6 +33,16 @@ void forms_account_shown(struct forms *forms, struct account_shown *view)
     };
     forms_overdraft(forms, &view->overdraft_kind, &view->overdraft_limit);
     view->available = view->overdraft_kind == OVERDRAFT_LIMIT ? forms_balance(forms) : 0;
+    if (forms_coin(forms)) {
+        name_set(&view->main, forms_account_id(forms));
+        name_set(&view->pays, TEXT("revenue:*"));
+        name_set(&view->expires_to, forms_account_id(forms));
+        view->expires_ns = INT64_C(1) << forms_below(forms, 62);
+    } else if (forms_coin(forms)) {
+        view->is_main = true;
+        view->expiring = forms_total(forms);
+        view->next_expiry_ns = INT64_MAX;
+    }
 }
 
 void forms_currency_shown(struct forms *forms, struct currency_shown *view)

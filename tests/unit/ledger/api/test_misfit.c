@@ -42,7 +42,7 @@ static void it_says_what_the_original_is(void **state)
     struct command two = make_refund(24, 10, 1);
     two.payment.short_form = false;
     two.payment.legs[two.payment.legs_count++] = (struct leg){.amount = 1};
-    expect(two, "that payment has 1 leg: give one amount for each in `amounts`, or none");
+    expect(two, "that payment has 1 leg: give one amount for each in `amounts`");
 }
 
 static void expect_ended(struct command command, const char *how, int64_t time_ns)

@@ -186,7 +186,7 @@ static void what_is_newer_is_no_damage(void **state)
         buffer_clear(&out);
         command_write(&out, &command);
         out.data[cases[i].at] = cases[i].value;
-        write_varint(&out, 512); /* the first flag of the extras that is not in use */
+        write_varint(&out, 1024); /* the first flag of the extras that is not in use */
         check_status(read_back(&out, out.size, &command), STATUS_NEWER);
     }
     buffer_deinit(&out);

@@ -228,6 +228,31 @@ static void damaged_currencies_are_refused(void **state)
     check_ok(currency_row_read(text_at(row, size), 1, &found));
 }
 
+static void a_changed_hold_comes_back_the_same(void **state)
+{
+    (void)state;
+    static struct followed found;
+    static struct followed hold = {.newest_seq = 9,
+                                   .legs_count = 2,
+                                   .ends_ns = 7,
+                                   .capture_seq = 9,
+                                   .raise_seq = 5,
+                                   .lower_seq = 6,
+                                   .refund_seq = 8,
+                                   .taken = {30, 4},
+                                   .excess = {20, 0},
+                                   .raised = {0, 3},
+                                   .lowered = {1, 5},
+                                   .lowered_raises = {0, 3},
+                                   .refunded = {2, 1}};
+    static uint8_t row[FOLLOWED_ROW_BYTES_MAX];
+    check_ok(followed_row_read(text_at(row, followed_row_write(row, &hold)), &found));
+    assert_memory_equal(&found, &hold, sizeof(hold));
+    hold.excess[1] = hold.taken[1] + 1;
+    check_status(followed_row_read(text_at(row, followed_row_write(row, &hold)), &found),
+                 STATUS_CORRUPT);
+}
+
 static const struct position wanted_position = {.level = 1,
                                                 .index = 1,
                                                 .seq = SEQ_MAX,
@@ -288,6 +313,7 @@ int main(void)
         cmocka_unit_test(damaged_accounts_are_refused),
         cmocka_unit_test(currencies_come_back_the_same),
         cmocka_unit_test(damaged_currencies_are_refused),
+        cmocka_unit_test(a_changed_hold_comes_back_the_same),
         cmocka_unit_test(the_position_comes_back_the_same),
         cmocka_unit_test(a_damaged_position_is_refused),
     };

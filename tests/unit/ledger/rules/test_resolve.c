@@ -106,9 +106,29 @@ static void an_account_is_opened_in_a_numbered_currency(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+/* The leader could not read back what it would log for these, or they are its own to write. */
+static void a_request_cannot_have_the_leaders_forms(void **state)
+{
+    (void)state;
+    static const struct payment forged[] = {
+        {.kind = KIND_LOWER},
+        {.kind = KIND_CAPTURE, .force = true},
+        {.kind = KIND_REFUND, .use_expiring = true},
+        {.kind = KIND_EXPIRY, .use_expiring = true, .legs_count = 2},
+        {.short_form = true, .use_expiring = true, .divided = true, .legs_count = 2}};
+    static struct command command = {.kind = COMMAND_PAYMENT};
+    for (size_t i = 0; i < ARRAY_COUNT(forged); i++) {
+        command.payment = forged[i];
+        assert_false(names_only(&command));
+    }
+    command.payment = (struct payment){.kind = KIND_LOWER, .has_amounts = true, .legs_count = 1};
+    assert_true(names_only(&command));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_request_cannot_have_the_leaders_forms),
         TEST(names_become_numbers_beside_the_text),
         TEST(the_own_currency_is_the_one_of_both),
         TEST(only_the_own_currency_is_left_out),

@@ -69,6 +69,11 @@ static void each_role_may_call_its_commands(void **state)
         {{.kind = COMMAND_LEVEL_RAISE, .level_raise.to = 3}, {false, false, true, true}},
         {{.kind = COMMAND_METADATA_ERASE}, {false, false, false, true}},
         {{.kind = COMMAND_PERIOD_SET}, {false, false, false, true}},
+        {{.kind = COMMAND_LEVEL_RAISE, .level_raise.to = 5}, {false, false, true, true}},
+        {{.kind = COMMAND_MANDATE_UPDATE, .rule_update.id = TEXT("paul:m")},
+         {false, true, false, true}},
+        {{.kind = COMMAND_RULE_UPDATE, .rule_update.id = TEXT("paul:r")},
+         {false, false, false, true}},
     };
     bool seen[COMMAND_KINDS] = {false};
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
