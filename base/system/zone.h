@@ -10,7 +10,8 @@
 #define TIME_FORMS                                                                                 \
     "like 2026-11-23T10:15:30Z, or with a UTC offset like 2026-11-23T11:15:30+01:00, " TIME_RANGE
 #define ZONE_FORMS                                                                                 \
-    "Use a name from the tzdata package, such as Europe/Berlin, or an offset such as +01:00"
+    "Use a name from the tzdata package, such as Europe/Berlin, or an offset such as +01:00. "     \
+    "Old names such as US/Eastern may need the package tzdata-legacy"
 #define TIME_RANGE "in the years 1970 to 2261"
 
 /*

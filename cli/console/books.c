@@ -66,7 +66,8 @@ enum client_exit books_zone(struct console *console, struct zone *zone)
                ? console_usage(console, "--tz %.60s: unknown time zone. " ZONE_FORMS, name)
                : console_fail(console,
                               "this machine does not know the ledger's time zone %s. Install or "
-                              "update the tzdata package, or pass --tz",
+                              "update the tzdata package (tzdata-legacy for old names such as "
+                              "US/Eastern), or pass --tz",
                               name);
 }
 

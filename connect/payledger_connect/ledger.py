@@ -43,7 +43,8 @@ def zone_in_use(client: Client, given: tzinfo | None) -> tzinfo | None:
         zone = parse_zone(name) if name else given
     except Failure:
         raise Failure(f"this machine does not know the ledger's time zone {name}. Install or "
-                      "update the package tzdata, or pass --tz") from None
+                      "update the package tzdata (tzdata-legacy for old names such as "
+                      "US/Eastern), or pass --tz") from None
     if closed:
         shown = local(closed, zone or UTC)
         if closed[:19] != midnight(date.fromisoformat(shown[:10]), zone or UTC)[:19]:

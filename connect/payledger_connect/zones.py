@@ -20,7 +20,8 @@ def parse_zone(text: str) -> tzinfo:
         return ZoneInfo(text)
     except (LookupError, OSError, ValueError):
         raise Failure(f"--tz {quoted(text)}: give an offset like +01:00, or a zone like "
-                      "Europe/Berlin. Named zones need the package tzdata") from None
+                      "Europe/Berlin. Named zones need the package tzdata, and old names such as "
+                      "US/Eastern may need tzdata-legacy") from None
 
 
 def parse_month(text: str) -> tuple[date, date]:
