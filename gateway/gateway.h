@@ -16,7 +16,7 @@
 
 struct gateway;
 
-enum { PROBLEMS_MAX = 168, PROBLEM_TEXT_BYTES = 160, SUMMARY_BYTES = 320 };
+enum { PROBLEMS_MAX = 216, PROBLEM_TEXT_BYTES = 160, SUMMARY_BYTES = 320 };
 
 /* Why a node cannot rely on its link to a peer. The values are sent between nodes. */
 enum link_fault { LINK_SOUND, LINK_DOWN, LINK_NO_RECONNECT, LINK_NO_TRUST };
@@ -32,6 +32,7 @@ enum shared_setting {
     SHARED_NODES,
     SHARED_CAS,
     SHARED_REVOKED,
+    SHARED_ORIGINS,
     SHARED_COUNT
 };
 
@@ -58,7 +59,33 @@ enum shortage {
     SHORTAGE_FEEDS,
     SHORTAGE_CONNECTIONS,
     SHORTAGE_MEMORY,
+    SHORTAGE_INPUT,
     SHORTAGES
+};
+
+/* Added to a user's number, it names the group of that user's delegated users. */
+#define CLIENT_DELEGATES (UINT64_C(1) << 48)
+
+enum {
+    BUSY_CLIENTS_MAX = 20, /* that cluster.clients shows */
+    USAGE_SWEEPS = 5       /* it counts the requests of so many sweeps */
+};
+
+/* What one client uses of a node. All connections without a user count as user 0. */
+struct client_usage {
+    uint64_t user;
+    char id[ACCOUNT_ID_BYTES_MAX + 1];
+    char address[ADDRESS_TEXT_BYTES]; /* of one connection; "": none is left */
+    uint64_t connections, feeds, memory_bytes;
+    uint64_t requests, rejections; /* in the last USAGE_SWEEPS sweeps */
+};
+
+/* The result of cluster.clients. */
+struct busy_clients {
+    uint32_t node;
+    uint64_t span_ms; /* in which the requests were counted */
+    uint32_t count;
+    const struct client_usage *clients; /* the busiest first */
 };
 
 /* One node as cluster.status shows it. */

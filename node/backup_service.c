@@ -67,6 +67,37 @@ static void record_fetch(struct node *node)
     backup_record_read(datadir_fd(node->dir), &node->backup_service->record);
 }
 
+/* A failed check counts until a day after another directory has taken the place of its own. */
+static void check_publish(struct node *node, const struct backup_place *newest, uint64_t now_s)
+{
+    const struct backup_record *record = &node->backup_service->record;
+    const uint64_t newest_s = newest != NULL ? newest->complete_s : 0;
+    const struct backup_place *shown = NULL;
+    for (const struct backup_place *place = record->places; place < record->places + record->count;
+         place++) {
+        const struct backup_check *check = &place->check;
+        const bool is_used = place->complete_s + BACKUP_VANISHED_SECONDS >= newest_s;
+        if (is_used && check->status != 0) {
+            shown = place;
+            break;
+        }
+        if (is_used && check->end_s <= now_s + BACKUP_CLOCK_SLACK_S &&
+            (shown == NULL || check->end_s > shown->check.end_s)) {
+            shown = place;
+        }
+    }
+    const struct backup_check check = shown != NULL ? shown->check : (struct backup_check){0};
+    if (check.status != 0 &&
+        check.status != metric_get(&node->metrics, METRIC_BACKUP_CHECK_STATUS)) {
+        log_warn(
+            "backup",
+            "the check of %s failed with status %u: run `payledgerd check --from` there to see why",
+            shown->path, check.status);
+    }
+    metric_set(&node->metrics, METRIC_BACKUP_CHECK_STATUS, check.status);
+    metric_set(&node->metrics, METRIC_BACKUP_CHECK_TIME, check.end_s);
+}
+
 /* The metrics carry the record to the other nodes, and to status. */
 static void record_publish(struct node *node)
 {
@@ -75,22 +106,26 @@ static void record_publish(struct node *node)
     const struct backup_place *newest = NULL;
     const char *vanished = NULL;
     uint64_t vanished_count = 0;
+    uint64_t apart_s = 0;
     for (uint32_t i = 0; i < record->count; i++) {
         const struct backup_place *place = &record->places[i];
         if (now_s < place->lost_until_s && vanished_count++ == 0) {
             vanished = place->path;
         }
-        /* A backup that has left its volume must not silence the alert. */
-        if (place->lost_until_s != UINT64_MAX &&
-            (newest == NULL || place->complete_s > newest->complete_s)) {
-            newest = place;
+        /* A backup that has left its volume, or has a wrong time, must not silence the alert. */
+        if (place->lost_until_s == UINT64_MAX || place->complete_s > now_s + BACKUP_CLOCK_SLACK_S) {
+            continue;
         }
+        newest = newest == NULL || place->complete_s > newest->complete_s ? place : newest;
+        apart_s = place->is_apart && place->complete_s > apart_s ? place->complete_s : apart_s;
     }
     if (vanished != NULL && vanished_count > metric_get(&node->metrics, METRIC_BACKUPS_VANISHED)) {
         log_warn("backup", "a backup has vanished from %s: check that its volume is mounted",
                  vanished);
     }
     metric_set(&node->metrics, METRIC_BACKUPS_VANISHED, vanished_count);
+    check_publish(node, newest, now_s);
+    metric_set(&node->metrics, METRIC_BACKUP_APART_TIME, apart_s);
     metric_set(&node->metrics, METRIC_BACKUP_SEQ, newest != NULL ? newest->complete_seq : 0);
     metric_set(&node->metrics, METRIC_BACKUP_TIME, newest != NULL ? newest->complete_s : 0);
 }

@@ -12,6 +12,7 @@
 #include "node/cluster/cluster.h"
 #include "node/config/credentials.h"
 #include "node/config/descriptors.h"
+#include "node/config_watch.h"
 #include "node/datadir/fault.h"
 #include "node/datadir/run_marker.h"
 #include "node/dev.h"
@@ -137,7 +138,7 @@ static void on_hangup(uv_signal_t *handle, int number)
     struct node *node = handle->data;
     (void)number;
     if (node->stop == STOP_NO) { /* its parts may be gone else */
-        node_reload(node);
+        config_watch_reloaded(node, node_reload(node));
     }
 }
 
@@ -180,6 +181,7 @@ static void on_tick(uv_timer_t *handle)
     expiry_tick(&node->expiry, now_ns, clock_wall_ns(node->clock));
     footprint_tick(node, now_ns);
     backup_service_tick(node, now_ns);
+    config_watch_tick(node, now_ns);
     fault_log_index(ledger_thread_logged(node->ledger_thread));
     round_end(node);
 }
@@ -312,6 +314,7 @@ static void node_init(struct node *node, struct config *config, char **argv)
         fail_stop(EXIT_DISK, PART, "out of memory");
     }
     backup_service_open(node);
+    config_watch_open(node);
     files_open(node);
     footprint_open(node);
 }

@@ -93,18 +93,20 @@ static void reload_adopt(struct node *node, const struct config *fresh, const st
     }
 }
 
-void node_reload(struct node *node)
+bool node_reload(struct node *node)
 {
     struct config *fresh = malloc(sizeof(*fresh));
     if (fresh == NULL) {
         log_error(PART, "reload failed, out of memory: the old configuration stays in effect");
-        return;
+        return false;
     }
     struct tls_ends ends = {0};
-    if (reload_read(node, fresh, &ends) && reload_connections(node, fresh)) {
+    const bool is_taken = reload_read(node, fresh, &ends) && reload_connections(node, fresh);
+    if (is_taken) {
         reload_adopt(node, fresh, &ends);
     } else {
         log_error(PART, "reload failed: the old configuration stays in effect");
     }
     free(fresh);
+    return is_taken;
 }

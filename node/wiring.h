@@ -20,8 +20,9 @@ struct consensus_callbacks node_consensus_callbacks(void);
 bool node_on_restore(void *data, const struct consensus_manifest *manifest);
 
 /* ---- reload.c */
-/* Reads configuration and certificates again, as far as a running node can take them. */
-void node_reload(struct node *node);
+/* Reads configuration and certificates again, as far as a running node can take them. False: it
+ * took nothing. */
+bool node_reload(struct node *node);
 
 /* ---- node.c */
 /* What consensus is opened with; texts are borrowed from the configuration. */

@@ -104,3 +104,12 @@ enum status revoked_add(const char *ca_path, const struct digest *key, uint32_t 
     return fclose(file) == 0 && written ? STATUS_OK
                                         : failed(path, strerror(errno), error, error_size);
 }
+
+uint64_t revoked_fingerprint(const struct revoked *revoked)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < revoked->count; i++) {
+        sum += get_u64(revoked->keys[i].bytes);
+    }
+    return sum;
+}

@@ -25,4 +25,7 @@ bool revoked_has(const struct revoked *revoked, const struct digest *key);
 enum status MUST_CHECK revoked_add(const char *ca_path, const struct digest *key, uint32_t node,
                                    char *error, size_t error_size);
 
+/* A number that is equal for lists of the same keys, in any order. */
+uint64_t revoked_fingerprint(const struct revoked *revoked);
+
 #endif

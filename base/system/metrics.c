@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-enum metric_kind { COUNTER, GAUGE };
+enum metric_kind { COUNTER, GAUGE, MICROSECONDS };
 
 struct metric_row {
     const char *name;
@@ -71,7 +71,13 @@ void metrics_render(const struct metrics *metrics, struct buffer *out)
             write_format(out, "# HELP %.*s %s\n# TYPE %.*s %s\n", size, row->name, row->help, size,
                          row->name, row->kind == COUNTER ? "counter" : "gauge");
         }
-        write_format(out, "%s %" PRIu64 "\n", row->name, metric_get(metrics, (enum metric)i));
+        const uint64_t value = metric_get(metrics, (enum metric)i);
+        if (row->kind == MICROSECONDS) {
+            write_format(out, "%s %" PRIu64 ".%06" PRIu64 "\n", row->name, value / 1000000,
+                         value % 1000000);
+        } else {
+            write_format(out, "%s %" PRIu64 "\n", row->name, value);
+        }
         before = row->name;
         before_size = size;
     }

@@ -15,7 +15,7 @@
  * New ones stand at the end: nodes, of different releases perhaps, tell each other the values in
  * this order.
  * METRIC(NAME, "prometheus_name", kind, "help") ; counters end in _total. A gauge may have labels;
- * those of one name stand together.
+ * those of one name stand together. MICROSECONDS is a gauge that is rendered in seconds.
  */
 #define METRICS_TABLE(METRIC)                                                                      \
     METRIC(REQUESTS, "payledger_requests_total", COUNTER, "Requests received")                     \
@@ -147,7 +147,21 @@
     METRIC(UNHEARD_NODE, "payledger_unheard_node", GAUGE,                                          \
            "Node whose log this restricted node waits for without a leader or quorum, or 0")       \
     METRIC(COPIED_NODE, "payledger_copied_node", GAUGE,                                            \
-           "Node that waits with a copied data directory while there is no leader, or 0")
+           "Node that waits with a copied data directory while there is no leader, or 0")          \
+    METRIC(SHORTAGE_DELEGATES, "payledger_shortage_delegates", GAUGE,                              \
+           "1 if that client is the user's delegated users, not the user")                         \
+    METRIC(LOG_FLUSH_TIME, "payledger_log_flush_seconds", MICROSECONDS,                            \
+           "Median time until a recent append to the Raft log was on the disk; 0 if idle")         \
+    METRIC(CONFIG_STATE, "payledger_config_state", GAUGE,                                          \
+           "Configuration files: 0 in effect, 1 need a reload, 2 need a restart, 3 invalid")       \
+    METRIC(ADMIN_LINE, "payledger_admin_line", GAUGE,                                              \
+           "1 while the emergency key of an admin line in cluster.conf is valid")                  \
+    METRIC(BACKUP_APART_TIME, "payledger_backup_apart_timestamp_seconds", GAUGE,                   \
+           "When the newest complete backup run to a disk other than the data's began, or 0")      \
+    METRIC(BACKUP_CHECK_TIME, "payledger_backup_check_timestamp_seconds", GAUGE,                   \
+           "When the last check of this node's backup ended; 0 if none is recorded")               \
+    METRIC(BACKUP_CHECK_STATUS, "payledger_backup_check_status", GAUGE,                            \
+           "Exit status of that check; 0 if it passed")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

@@ -25,6 +25,7 @@ struct guard_append {
     struct consensus_end end; /* of the log, once it is done */
     raft_index held;          /* the same, or less where the log was cut meanwhile */
     uint32_t age_ms;
+    uint64_t begun_ns; /* 0: it is not timed */
 };
 
 static struct guard *guard_of(const struct raft_io *io)
@@ -111,6 +112,9 @@ static void guard_append_done(struct raft_io_append *inner, int error)
         guard->stored = append->end;
         guard->held = append->held > guard->held ? append->held : guard->held;
     }
+    if (error == 0 && append->begun_ns != 0) {
+        flush_times_add(&guard->flushes, append->begun_ns, uv_hrtime());
+    }
     list_remove(&append->node);
     free(append);
     done(outer, error);
@@ -155,6 +159,7 @@ static int guard_append(struct raft_io *io, struct raft_io_append *request,
     append->outer = request;
     append->done = done;
     append->guard = guard;
+    append->begun_ns = guard->watching ? uv_hrtime() : 0;
     list_push(&guard->appends, &append->node);
     guard->append_next += count;
     append->held = guard->append_next - 1;
@@ -496,9 +501,26 @@ void guard_look(struct guard *guard)
     committed_look(consensus_of(guard->io));
 }
 
+/* An append that has not completed for whole periods says more than the earlier ones. */
+static void guard_flush_publish(const struct guard *guard)
+{
+    uint64_t time_us = flush_times_median_us(&guard->flushes, uv_hrtime());
+    if (!list_empty(&guard->appends)) {
+        const uint32_t age_ms =
+            CONTAINER_OF(guard->appends.next, struct guard_append, node)->age_ms;
+        const uint64_t least_us =
+            age_ms > 2 * GUARD_PERIOD_MS ? (age_ms - GUARD_PERIOD_MS) * UINT64_C(1000) : 0;
+        time_us = least_us > time_us ? least_us : time_us;
+    }
+    if (guard->metrics != NULL) {
+        metric_set(guard->metrics, METRIC_LOG_FLUSH_TIME, time_us);
+    }
+}
+
 static void guard_on_watchdog(uv_timer_t *timer)
 {
     guard_look(timer->data);
+    guard_flush_publish(timer->data);
 }
 
 void guard_init(struct guard *guard, struct metrics *metrics)

@@ -8,6 +8,7 @@
 
 #include "base/list.h"
 #include "base/system/metrics.h"
+#include "consensus/log/flush_times.h"
 #include "consensus/log/loaded.h"
 #include "consensus/log/owner.h"
 #include "consensus/raft/snapshot.h"
@@ -48,6 +49,7 @@ struct guard {
     raft_index held;               /* the disk has the present log up to here */
     raft_index cut_index;          /* the last truncation is complete once `held` reaches it */
     uint64_t files_changes;        /* counts the operations that delete segments */
+    struct flush_times flushes;    /* only while the watchdog runs */
     struct guard_loaded loaded;
     struct log_owner *owner; /* records each vote; may be NULL */
     raft_io_recv_cb recv;    /* raft's */

@@ -55,10 +55,8 @@ static enum status peer_contexts(const struct consensus_options *options,
 
 static void trust_note(struct endpoint *endpoint)
 {
-    endpoint->trust = (struct consensus_trust){.cas = tls_context_trust(endpoint->client_tls)};
-    for (uint32_t i = 0; i < endpoint->revoked.count; i++) {
-        endpoint->trust.revoked += get_u64(endpoint->revoked.keys[i].bytes);
-    }
+    endpoint->trust = (struct consensus_trust){.cas = tls_context_trust(endpoint->client_tls),
+                                               .revoked = revoked_fingerprint(&endpoint->revoked)};
 }
 
 bool endpoint_revokes(const struct endpoint *endpoint, const struct stream *stream)

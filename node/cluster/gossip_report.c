@@ -1,6 +1,8 @@
 /* The part of a status message that describes a node's links, settings and distance. */
 #include "node/cluster/cluster.h"
 
+#include "node/config/config_change.h"
+
 static enum link_fault fault_of(const struct node *node, const struct peer_state *peer,
                                 uint64_t now_ns)
 {
@@ -40,7 +42,8 @@ struct node_report gossip_report(const struct node *node, int64_t ledger_ns, uin
                      [SHARED_TLS_CLIENTS] = config->tls_clients,
                      [SHARED_NODES] = nodes_fingerprint(config),
                      [SHARED_CAS] = trust.cas,
-                     [SHARED_REVOKED] = trust.revoked}};
+                     [SHARED_REVOKED] = trust.revoked,
+                     [SHARED_ORIGINS] = config_origins_fingerprint(config)}};
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const enum link_fault fault = fault_of(node, &node->peers[i], now_ns);
         if (fault != LINK_SOUND) {

@@ -308,10 +308,12 @@ static void slow_look(struct node *node, uint64_t now_ns)
 {
     const bool slow = handover_is_stalled(node);
     if (slow && !node->handover->slow) {
-        log_warn(PART,
-                 "this node was stalled for %u %% of the last %d s: it lacks CPU time or memory. "
-                 "Check other programs, cgroup limits and swapping",
-                 node->handover->pace.lost_percent, PACE_WINDOW_MS / 1000);
+        log_warn(
+            PART, "this node was stalled for %u %% of the last %d s: %s",
+            node->handover->pace.lost_percent, PACE_WINDOW_MS / 1000,
+            metric_get(&node->metrics, METRIC_LOG_FLUSH_TIME) >= DISK_SLOW_US
+                ? "its disk is slow. Check the disk and what else uses it"
+                : "it lacks CPU time or memory. Check other programs, cgroup limits and swapping");
     } else if (!slow && node->handover->slow) {
         log_info(PART, "this node is no longer stalled");
     }

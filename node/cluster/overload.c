@@ -10,7 +10,7 @@ static const char *const PART = "load";
 
 enum {
     OVERLOAD_LOG_MS = 10000, /* between two lines about one shortage */
-    CLIENT_TEXT_BYTES = ACCOUNT_ID_BYTES_MAX + 16,
+    CLIENT_TEXT_BYTES = ACCOUNT_ID_BYTES_MAX + 32,
     /* How long the status shows a shortage. A single burst ends before it becomes a problem. A
      * leak stays although its client may have stopped asking for more. */
     BURST_MS = 1500,
@@ -37,6 +37,8 @@ static const struct {
                               "connections", LEAK_MS},
     [SHORTAGE_MEMORY] = {"requests rejected or connections closed",
                          "unread responses fill their memory budget", "response memory", LEAK_MS},
+    [SHORTAGE_INPUT] = {"connections closed", "unfinished requests fill their memory budget",
+                        "request memory", LEAK_MS},
 };
 
 /* One shortage. Its client is found by a majority vote, which needs no counter for each client. */
@@ -77,8 +79,10 @@ void overload_note(void *data, enum shortage shortage, uint64_t user, const char
     pthread_mutex_unlock(&overload->lock);
 }
 
-static void client_write(struct node *node, uint64_t number, char text[CLIENT_TEXT_BYTES])
+static void client_write(struct node *node, uint64_t client, char text[CLIENT_TEXT_BYTES])
 {
+    const uint64_t number = client & ~CLIENT_DELEGATES;
+    const char *kind = client == number ? "user" : "the delegated users of";
     struct user user;
     if (number == 0) {
         (void)snprintf(text, CLIENT_TEXT_BYTES, "a client without an API key");
@@ -86,9 +90,9 @@ static void client_write(struct node *node, uint64_t number, char text[CLIENT_TE
         (void)snprintf(text, CLIENT_TEXT_BYTES, "user " USER_LOCAL_PREFIX "%u",
                        (unsigned)(number - USER_LOCAL));
     } else if (ledger_user(node->ledger, number, &user) == STATUS_OK) {
-        (void)snprintf(text, CLIENT_TEXT_BYTES, "user %.*s", (int)user.id_size, user.id);
+        (void)snprintf(text, CLIENT_TEXT_BYTES, "%s %.*s", kind, (int)user.id_size, user.id);
     } else {
-        (void)snprintf(text, CLIENT_TEXT_BYTES, "user number %u", (unsigned)number);
+        (void)snprintf(text, CLIENT_TEXT_BYTES, "%s number %u", kind, (unsigned)number);
     }
 }
 
@@ -97,6 +101,8 @@ static void reason_write(const struct node *node, enum shortage shortage, char *
     const struct admission *admission = &node->admission;
     if (kinds[shortage].reason != NULL) {
         (void)snprintf(text, size, "%s", kinds[shortage].reason);
+    } else if (metric_get(&node->metrics, METRIC_LOG_FLUSH_TIME) >= DISK_SLOW_US) {
+        (void)snprintf(text, size, "this node's disk is slow");
     } else if (handover_is_stalled(node)) {
         (void)snprintf(text, size, "this node lacks CPU time or memory");
     } else if (atomic_load(&admission->full)) {
@@ -165,7 +171,8 @@ void overload_look(struct node *node, uint64_t now_ns)
         }
     }
     metric_set(&node->metrics, METRIC_SHORTAGE, shown);
-    metric_set(&node->metrics, METRIC_SHORTAGE_USER, user);
+    metric_set(&node->metrics, METRIC_SHORTAGE_USER, user & ~CLIENT_DELEGATES);
+    metric_set(&node->metrics, METRIC_SHORTAGE_DELEGATES, (user & CLIENT_DELEGATES) != 0);
 }
 
 void overload_show(struct node *node, struct cluster_status *status)
@@ -181,7 +188,9 @@ void overload_show(struct node *node, struct cluster_status *status)
         }
         flooded = flooded || shortage == SHORTAGE_WRITES;
         char client[CLIENT_TEXT_BYTES];
-        client_write(node, shown->counters[METRIC_SHORTAGE_USER], client);
+        const uint64_t group =
+            shown->counters[METRIC_SHORTAGE_DELEGATES] != 0 ? CLIENT_DELEGATES : 0;
+        client_write(node, shown->counters[METRIC_SHORTAGE_USER] | group, client);
         (void)snprintf(shown->shortage, sizeof(shown->shortage),
                        "node %u is low on %s, and limits %s", shown->id, kinds[shortage].resource,
                        client);

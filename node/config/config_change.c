@@ -45,6 +45,40 @@ static bool same_address(const char *host, uint16_t port, const char *other, uin
     return port == other_port && strcmp(host, other) == 0;
 }
 
+uint64_t config_origins_fingerprint(const struct config *config)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < config->origins_count; i++) {
+        const struct digest digest = digest_of(config->origins[i], strlen(config->origins[i]));
+        struct reader reader = reader_of(digest.bytes, sizeof(digest.bytes));
+        bool is_repeated = false;
+        for (uint32_t j = 0; j < i; j++) {
+            is_repeated = is_repeated || strcmp(config->origins[i], config->origins[j]) == 0;
+        }
+        sum += is_repeated ? 0 : read_u32(&reader);
+    }
+    return sum;
+}
+
+bool config_is_adopted(const struct config *now, const struct config *fresh)
+{
+    bool same = now->log == fresh->log && now->log_format == fresh->log_format &&
+                now->log_requests == fresh->log_requests &&
+                now->disk_reserve_bytes == fresh->disk_reserve_bytes &&
+                now->preferred_leader == fresh->preferred_leader &&
+                now->has_admin == fresh->has_admin &&
+                (!now->has_admin || digest_equal(&now->admin, &fresh->admin)) &&
+                config_origins_fingerprint(now) == config_origins_fingerprint(fresh) &&
+                now->nodes_count == fresh->nodes_count;
+    for (uint32_t i = 0; same && i < now->nodes_count; i++) {
+        const struct config_node *a = &now->nodes[i];
+        const struct config_node *b = &fresh->nodes[i];
+        same =
+            a->id == b->id && same_address(a->peer_host, a->peer_port, b->peer_host, b->peer_port);
+    }
+    return same;
+}
+
 /* Appends a name where the key differs; what does not fit is left out. */
 static void add(char text[CONFIG_ERROR_BYTES], const char *name, bool same)
 {

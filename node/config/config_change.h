@@ -16,6 +16,12 @@ bool config_same_cluster(const struct config *now, const struct config *fresh);
  */
 void config_adopt(struct config *now, const struct config *fresh);
 
+/* False if config_adopt would change a setting or another node's address. */
+bool config_is_adopted(const struct config *now, const struct config *fresh);
+
+/* Equal for lists with the same origins, in any order. */
+uint64_t config_origins_fingerprint(const struct config *config);
+
 /*
  * The keys whose other values wait for a restart: "workers, raft.heartbeat_ms"; an empty text where
  * there are none.

@@ -7,6 +7,7 @@
 #include "base/crypto/revoked.h"
 #include "base/system/log.h"
 
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -28,23 +29,22 @@ static void key_check(const char *path)
     }
 }
 
-static bool is_revoked(const struct config *config, const struct digest *key)
+static bool is_revoked(const struct config *config, const struct digest *key, uint64_t *fingerprint,
+                       char error[CREDENTIALS_ERROR_BYTES])
 {
     struct revoked revoked;
-    char error[CONFIG_ERROR_BYTES];
-    if (revoked_read(config->tls_ca, &revoked, error, sizeof(error)) != STATUS_OK) {
-        log_error(PART, "%s", error);
+    if (revoked_read(config->tls_ca, &revoked, error, CREDENTIALS_ERROR_BYTES) != STATUS_OK) {
         return true;
     }
-    const bool has = revoked_has(&revoked, key);
-    if (has) {
-        log_error(PART, "%s: its key is revoked: create a new one with `payledger pki add`",
-                  config->tls_cert);
-    }
-    return has;
+    (void)snprintf(error, CREDENTIALS_ERROR_BYTES,
+                   "%s: its key is revoked: create a new one with `payledger pki add`",
+                   config->tls_cert);
+    *fingerprint = revoked_fingerprint(&revoked);
+    return revoked_has(&revoked, key);
 }
 
-static bool files_check(const struct config *config, bool strictly, struct tls_ends *ends)
+static bool files_read(const struct config *config, bool strictly, struct credentials *found,
+                       char error[CREDENTIALS_ERROR_BYTES])
 {
     const uint32_t self = config_self(config)->id;
     const struct tls_options options = {.ca_path = config->tls_ca,
@@ -53,45 +53,65 @@ static bool files_check(const struct config *config, bool strictly, struct tls_e
                                         .verify_peer = true,
                                         .tls13_only = true};
     struct tls_context *context = NULL;
-    char error[CONFIG_ERROR_BYTES];
-    if (tls_context_open(&context, &options, error, sizeof(error)) != STATUS_OK) {
-        log_error(PART, "%s", error);
+    if (tls_context_open(&context, &options, error, CREDENTIALS_ERROR_BYTES) != STATUS_OK) {
         return false;
     }
     const uint32_t named = tls_context_node(context);
-    const struct tls_ends found = tls_context_ends(context);
+    struct credentials read = {.ends = tls_context_ends(context),
+                               .cas = tls_context_trust(context)};
     const struct digest key = tls_context_key(context);
     const char *objection = strictly ? tls_context_objection(context) : NULL;
-    const char *host = config_self(config)->client_host;
-    const bool names_host = tls_context_names(context, host);
+    read.names_host = tls_context_names(context, config_self(config)->client_host);
     tls_context_close(context);
     if (objection != NULL) {
-        log_error(PART, "%s: fails verification against %s: %s", config->tls_cert, config->tls_ca,
-                  objection);
+        (void)snprintf(error, CREDENTIALS_ERROR_BYTES, "%s: fails verification against %s: %s",
+                       config->tls_cert, config->tls_ca, objection);
         return false;
     }
-    if (is_revoked(config, &key)) {
+    if (is_revoked(config, &key, &read.revoked, error)) {
         return false;
     }
     if (named == 0) {
-        log_error(PART, "%s: the certificate names no node (urn:payledger:node:%u is needed)",
-                  config->tls_cert, self);
+        (void)snprintf(error, CREDENTIALS_ERROR_BYTES,
+                       "%s: the certificate names no node (urn:payledger:node:%u is needed)",
+                       config->tls_cert, self);
         return false;
     }
     if (named != self) {
-        log_error(PART, "%s: is the certificate of node %u, and this is node %u", config->tls_cert,
-                  named, self);
+        (void)snprintf(error, CREDENTIALS_ERROR_BYTES,
+                       "%s: is the certificate of node %u, and this is node %u", config->tls_cert,
+                       named, self);
         return false;
     }
-    if (config->tls_clients && !names_host) { /* no error: clients may know it by another name */
+    *found = read;
+    return true;
+}
+
+static bool files_check(const struct config *config, bool strictly, struct tls_ends *ends)
+{
+    const struct config_node *self = config_self(config);
+    char error[CREDENTIALS_ERROR_BYTES];
+    struct credentials found;
+    if (!files_read(config, strictly, &found, error)) {
+        log_error(PART, "%s", error);
+        return false;
+    }
+    if (config->tls_clients &&
+        !found.names_host) { /* no error: clients may know it by another name */
         log_warn(PART,
                  "%s: does not name %s, so clients will reject it at that address: run `payledger "
                  "pki renew --dir DIR --node %u --host %u=%s`",
-                 config->tls_cert, host, self, self, host);
+                 config->tls_cert, self->client_host, self->id, self->id, self->client_host);
     }
     key_check(config->tls_key);
-    *ends = found;
+    *ends = found.ends;
     return true;
+}
+
+bool credentials_check_quietly(const struct config *config, struct credentials *found,
+                               char error[CREDENTIALS_ERROR_BYTES])
+{
+    return files_read(config, false, found, error);
 }
 
 bool credentials_check(const struct config *config, struct tls_ends *ends)

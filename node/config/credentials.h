@@ -17,4 +17,17 @@ bool MUST_CHECK credentials_check(const struct config *config, struct tls_ends *
  * wrong, or another CA on its way. */
 bool credentials_check_strictly(const struct config *config, struct tls_ends *ends);
 
+enum { CREDENTIALS_ERROR_BYTES = 2 * PATH_BYTES_MAX + CONFIG_ERROR_BYTES };
+
+/* What the TLS files say. The last two are fingerprints, as in struct consensus_trust. */
+struct credentials {
+    struct tls_ends ends;
+    bool names_host; /* the certificate names the node's client host */
+    uint64_t cas, revoked;
+};
+
+/* As credentials_check, but it logs nothing: after a failure `error` says why. Any thread. */
+bool credentials_check_quietly(const struct config *config, struct credentials *found,
+                               char error[CREDENTIALS_ERROR_BYTES]);
+
 #endif

@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { NOTE_HEAD_BYTES = NOTE_MAGIC_BYTES + 4 + 4, NOTE_NAME_BYTES_MAX = 64 };
@@ -98,6 +99,14 @@ enum status note_write(int dir_fd, const struct note_kind *kind, const void *pay
         return STATUS_IO;
     }
     return STATUS_OK;
+}
+
+void note_give(int dir_fd, const struct note_kind *kind, const char *model)
+{
+    struct stat owner;
+    if (geteuid() == 0 && fstatat(dir_fd, model, &owner, 0) == 0) {
+        (void)!fchownat(dir_fd, kind->name, owner.st_uid, owner.st_gid, AT_SYMLINK_NOFOLLOW);
+    }
 }
 
 struct inode note_inode(int dir_fd, const struct note_kind *kind)

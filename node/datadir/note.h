@@ -34,6 +34,10 @@ enum status MUST_CHECK note_write(int dir_fd, const struct note_kind *kind, cons
  */
 enum status MUST_CHECK note_read(int dir_fd, const struct note_kind *kind, struct buffer *out);
 
+/* Root may run a tool for a node of another user: gives the note to the owner of `model`, a file in
+ * the same directory. Does nothing for other users. */
+void note_give(int dir_fd, const struct note_kind *kind, const char *model);
+
 /* Where the note's file is now; all 0 also where there is none. */
 struct inode note_inode(int dir_fd, const struct note_kind *kind);
 

@@ -219,6 +219,80 @@ static int64_t client_limited(const struct seen *seen, const struct cluster_node
     return node->shortage[0] != '\0' ? 1 : 0;
 }
 
+/* A node that waits for its disk may be silent for that reason. */
+static int64_t disk_slow(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    const uint64_t time_us = node->counters[METRIC_LOG_FLUSH_TIME];
+    append(text, PROBLEM_TEXT_BYTES,
+           "node %u's disk takes %" PRIu64
+           " ms to flush the log: check the disk and what else uses it",
+           node->id, time_us / 1000);
+    return node->silent_ns / 1000 < 2 * time_us || node->reachable ? (int64_t)time_us : 0;
+}
+
+static int64_t config_invalid(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    append(text, PROBLEM_TEXT_BYTES,
+           "node %u could not start again, because cluster.conf or a TLS file is invalid: "
+           "see its log, and fix the file before any restart",
+           node->id);
+    return node->counters[METRIC_CONFIG_STATE] == CONFIG_INVALID ? 1 : 0;
+}
+
+static int64_t config_unused(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    const uint64_t state = node->counters[METRIC_CONFIG_STATE];
+    append(text, PROBLEM_TEXT_BYTES,
+           "node %u's cluster.conf or TLS files have changes that are not in effect: %s the node",
+           node->id, state == CONFIG_NEEDS_RESTART ? "restart" : "reload");
+    return state == CONFIG_NEEDS_RELOAD || state == CONFIG_NEEDS_RESTART ? 1 : 0;
+}
+
+static int64_t admin_line(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    append(text, PROBLEM_TEXT_BYTES,
+           "node %u accepts an emergency key that cannot be revoked: remove the admin line from "
+           "its cluster.conf, and reload it",
+           node->id);
+    return node->counters[METRIC_ADMIN_LINE] > 0 ? 1 : 0;
+}
+
+static int64_t backup_bad(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    const uint64_t status = node->counters[METRIC_BACKUP_CHECK_STATUS];
+    append(text, PROBLEM_TEXT_BYTES,
+           "the last check of node %u's backup failed with status %" PRIu64
+           ", and the node's log names the directory: repair it, and check it again",
+           node->id, status);
+    return status != 0 ? 1 : 0;
+}
+
+/* Older releases do not say where a backup is, and get the benefit of the doubt. */
+static int64_t backup_same_disk(const struct seen *seen, const struct cluster_node *node,
+                                char *text)
+{
+    const uint64_t newest_s = node->counters[METRIC_BACKUP_TIME];
+    append(text, PROBLEM_TEXT_BYTES,
+           "node %u's backup is on the disk of its data, or in memory, and would be lost with "
+           "it: back up to another disk",
+           node->id);
+    for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
+        const struct cluster_node *other = &seen->status->nodes[i];
+        const bool tells = other->counters_count > METRIC_BACKUP_APART_TIME;
+        if (other->counters[tells ? METRIC_BACKUP_APART_TIME : METRIC_BACKUP_TIME] +
+                BACKUP_APART_S >=
+            newest_s) {
+            return 0;
+        }
+    }
+    return 1;
+}
+
 /* ---- the table ----------------------------------------------------------------------------- */
 
 #define HELP_OUTAGE   "docs/operations/troubleshooting.md#payments-have-stopped-or-a-node-is-down"
@@ -228,6 +302,9 @@ static int64_t client_limited(const struct seen *seen, const struct cluster_node
 #define HELP_UNCLEAN  "docs/operations/recovery.md#unclean-stop"
 #define HELP_TIED     "docs/operations/recovery.md#tied-ledgers"
 #define HELP_VANISHED "docs/operations/backup.md#vanished-backups"
+#define HELP_VERIFY   "docs/operations/backup.md#verify-a-backup"
+#define HELP_BACKUP   "docs/operations/backup.md#back-up"
+#define HELP_CONFIG   "docs/operations/deploy.md#change-the-configuration"
 #define HELP_RENEW    "docs/operations/certificates.md#renew-certificates"
 
 enum about { ABOUT_CLUSTER, ABOUT_HEARD, ABOUT_ANY }; /* nodes that are heard, or any */
@@ -263,6 +340,12 @@ static const struct problem_row {
     {"link_faulty", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1, NEVER, link_faulty},
     {"settings_differ", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1, NEVER, settings_differ},
     {"backup_vanished", HELP_VANISHED, ABOUT_HEARD, 0, 1, NEVER, backup_vanished},
+    {"backup_check_failed", HELP_VERIFY, ABOUT_ANY, 0, 1, NEVER, backup_bad},
+    {"backup_same_disk", HELP_BACKUP, ABOUT_ANY, 0, 1, NEVER, backup_same_disk},
+    {"disk_slow", HELP_PROBLEMS, ABOUT_ANY, DISK_SLOW_BEGIN_MS, DISK_SLOW_US, NEVER, disk_slow},
+    {"config_invalid", HELP_CONFIG, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, config_invalid},
+    {"config_pending", HELP_CONFIG, ABOUT_HEARD, CONFIG_PENDING_BEGIN_MS, 1, NEVER, config_unused},
+    {"admin_line", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1, NEVER, admin_line},
 };
 
 /* ---- beginning and ending ------------------------------------------------------------------ */

@@ -10,9 +10,14 @@
 #include "node/policy/recent_errors.h"
 
 enum {
-    PROBLEM_KINDS = 21, /* rows of the table in problems.c */
+    PROBLEM_KINDS = 27, /* rows of the table in problems.c */
     PROBLEM_PERIOD_MS = 1000,
     MAP_LOW_PERCENT = 80,
+    DISK_SLOW_US =
+        50000, /* the median flush; a core thread that waits so long also counts as stalled */
+    DISK_SLOW_BEGIN_MS = 5000,
+    CONFIG_PENDING_BEGIN_MS = 10000, /* time to reload after an edit */
+    BACKUP_APART_S = 600, /* a backup on another disk that is so much older is no substitute */
     PROBLEM_BEGIN_MS = 2000,
     PROBLEM_END_MS = 10000,
     WRONG_RESULT_S = 3600,  /* how long the problem wrong_result is shown */
@@ -20,6 +25,9 @@ enum {
 };
 
 static_assert(PROBLEM_KINDS * NODES_MAX <= PROBLEMS_MAX, "each problem can be shown");
+
+/* The values of METRIC_CONFIG_STATE. */
+enum config_state { CONFIG_IN_EFFECT, CONFIG_NEEDS_RELOAD, CONFIG_NEEDS_RESTART, CONFIG_INVALID };
 
 enum severity { SEVERITY_NONE, SEVERITY_NOTICE, SEVERITY_ERROR };
 

@@ -45,6 +45,11 @@ static bool is_present(const struct cluster_node *node)
     return node->votes && node->reachable && !node->stopping;
 }
 
+static bool has_slow_disk(const struct cluster_node *node)
+{
+    return node->counters[METRIC_LOG_FLUSH_TIME] >= DISK_SLOW_US;
+}
+
 bool problems_link_fault(const struct cluster_status *status, const struct cluster_node *node,
                          char text[PROBLEM_TEXT_BYTES])
 {
@@ -56,9 +61,13 @@ bool problems_link_fault(const struct cluster_status *status, const struct clust
         const struct cluster_node *other = &status->nodes[i];
         const enum link_fault fault = fault_of(node, other);
         if (is_present(other) && fault != LINK_SOUND) {
+            const bool is_disk =
+                fault != LINK_NO_TRUST && (has_slow_disk(node) || has_slow_disk(other));
             return snprintf(text, PROBLEM_TEXT_BYTES, "node %u %s node %u: %s", node->id,
                             fault == LINK_DOWN ? "cannot reach" : "could not reconnect to",
-                            other->id, remedies[fault]) > 0;
+                            other->id,
+                            is_disk ? "one of them has a slow disk, so check that first"
+                                    : remedies[fault]) > 0;
         }
     }
     return false;
@@ -90,7 +99,8 @@ bool problems_settings_differ(const struct cluster_status *status, const struct 
                                                     [SHARED_TLS_CLIENTS] = "tls.clients",
                                                     [SHARED_NODES] = "the node numbers",
                                                     [SHARED_CAS] = "the trusted CAs",
-                                                    [SHARED_REVOKED] = "the revoked keys"};
+                                                    [SHARED_REVOKED] = "the revoked keys",
+                                                    [SHARED_ORIGINS] = "origins"};
     char list[PROBLEM_TEXT_BYTES] = "";
     for (uint32_t i = 0; i < node->report.settings_count && is_present(node); i++) {
         const size_t used = strlen(list);

@@ -152,6 +152,7 @@ struct node {
     struct divergence *diverge;
     struct doubt *doubt;
     struct watched_files *files;
+    struct config_watch *config_watch;
     struct footprint *footprint;
     struct forwards *forward;
     struct gossip *gossip;

@@ -231,6 +231,7 @@ enum exit_status backup_run(const struct config *config, const char *to)
 {
     struct backup backup = {.config = config, .lock_fd = -1};
     struct archive_piece end;
+    bool is_running = false;
     if (!live_ledger_init(&backup.source, config)) {
         return EXIT_AGAIN;
     }
@@ -239,9 +240,9 @@ enum exit_status backup_run(const struct config *config, const char *to)
     if (status == EXIT_DONE) {
         backup_watch_begin(&backup.watch, config->data, &backup.files);
         /* If the node is stopped, whatever answers at its address is another node. */
-        status = backup_ledger_in_use(backup.source.path)
-                     ? live_ledger_open_complete(&backup.source)
-                     : stopped_source_open(&backup);
+        is_running = backup_ledger_in_use(backup.source.path);
+        status =
+            is_running ? live_ledger_open_complete(&backup.source) : stopped_source_open(&backup);
     } else if (status == EXIT_DISK || status == EXIT_DATA) {
         backup_watch_unusable(config->data, to);
     }
@@ -250,7 +251,8 @@ enum exit_status backup_run(const struct config *config, const char *to)
     const uint64_t before = status == EXIT_DONE ? end.last : 0;
     status = status == EXIT_DONE ? records_add(&backup, &end) : status;
     if (status == EXIT_DONE) {
-        backup_watch_end(&backup.watch, end.last, backup.source.is_complete);
+        backup_watch_end(&backup.watch, end.last, backup.source.is_complete,
+                         is_running ? backup.source.position.time_ns : 0);
         status = end_tell(&backup, to, &end, end.last - before);
     }
     ledger_close(backup.source.ledger);

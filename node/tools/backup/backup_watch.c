@@ -2,6 +2,8 @@
 #include "node/tools/backup/backup_watch.h"
 
 #include "base/system/clock.h"
+#include "node/datadir/file_system.h"
+#include "node/datadir/note.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,6 +11,15 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+/* Marker files in the backup directory. The backup is complete without them. */
+static const struct note_kind note_source = {.name = "source", .magic = "paylBSRC", .version = 1};
+static const struct note_kind note_checked = {.name = "checked", .magic = "paylBCHK", .version = 1};
+
+static uint64_t now_s(void)
+{
+    return (uint64_t)clock_wall_ns(clock_system()) / 1000000000;
+}
 
 /* Makes the path absolute, without "." and needless slashes. A very long one is cut off. */
 static void path_normalize(const char *given, char path[PATH_BYTES_MAX])
@@ -69,14 +80,15 @@ static uint64_t restorable_seq(struct backup_files *files)
 
 void backup_watch_begin(struct backup_watch *watch, const char *data, struct backup_files *files)
 {
-    *watch = (struct backup_watch){.data = data,
-                                   .begun_s = (uint64_t)clock_wall_ns(clock_system()) / 1000000000};
+    *watch = (struct backup_watch){.data = data, .begun_s = now_s()};
     struct backup_place *place = &watch->place;
     path_normalize(files->path, place->path);
     struct stat directory = {0};
     (void)stat(files->path, &directory);
     const struct backup_state found = {directory.st_dev, directory.st_ino, restorable_seq(files)};
-    if (!place_load(watch)) {
+    const bool is_known = place_load(watch);
+    place->is_apart = file_system_is_apart(files->path, data);
+    if (!is_known) {
         place->last = found;
     } else if (backup_place_compare(place, &found, files->count > 0 || files->is_empty,
                                     watch->begun_s)) {
@@ -104,14 +116,107 @@ void backup_watch_unusable(const char *data, const char *to)
     backup_files_close(&files);
 }
 
-void backup_watch_end(struct backup_watch *watch, uint64_t seq, bool is_complete)
+/* The data directory that the backup came from. False if no run has named it. */
+static bool source_read(int backup_fd, char data[PATH_BYTES_MAX])
 {
+    struct buffer bytes;
+    buffer_init(&bytes, NOTE_BYTES_MAX);
+    const bool is_read = note_read(backup_fd, &note_source, &bytes) == STATUS_OK && bytes.size > 0;
+    (void)snprintf(data, PATH_BYTES_MAX, "%.*s", (int)bytes.size,
+                   is_read ? (const char *)bytes.data : "");
+    buffer_deinit(&bytes);
+    return is_read;
+}
+
+static struct backup_check checked_read(int backup_fd)
+{
+    struct buffer bytes;
+    buffer_init(&bytes, NOTE_BYTES_MAX);
+    const bool is_read = note_read(backup_fd, &note_checked, &bytes) == STATUS_OK;
+    struct reader reader = reader_of(bytes.data, is_read ? bytes.size : 0);
+    const struct backup_check check = backup_check_read(&reader);
+    buffer_deinit(&bytes);
+    return check;
+}
+
+/* False if the data directory is not here, or cannot be written. */
+static bool check_deliver(int backup_fd, const char *data, const struct backup_check *check)
+{
+    struct stat directory;
+    const int fd =
+        fstat(backup_fd, &directory) == 0 ? open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (fd < 0) {
+        return false;
+    }
+    const struct backup_state state = {.device = directory.st_dev, .inode = directory.st_ino};
+    const enum status status = backup_record_check(fd, &state, check, now_s());
+    (void)close(fd);
+    return status == STATUS_OK;
+}
+
+/* Tells later checks where the node is, and tells the node of a check that could not reach it. */
+static void markers_exchange(const struct backup_watch *watch)
+{
+    char data[PATH_BYTES_MAX];
+    char named[PATH_BYTES_MAX];
+    const int fd = open(watch->place.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        return;
+    }
+    path_normalize(watch->data, data);
+    if ((!source_read(fd, named) || strcmp(named, data) != 0) &&
+        note_write(fd, &note_source, data, strlen(data)) == STATUS_OK) {
+        note_give(fd, &note_source, ".");
+    }
+    const struct backup_check check = checked_read(fd);
+    if (check.end_s != 0) {
+        (void)check_deliver(fd, data, &check);
+    }
+    (void)close(fd);
+}
+
+void backup_watch_end(struct backup_watch *watch, uint64_t seq, bool is_complete, int64_t ledger_ns)
+{
+    const uint64_t ledger_s = (uint64_t)ledger_ns / 1000000000;
     watch->place.last.seq = seq;
     if (is_complete) {
-        watch->place.complete_s = watch->begun_s;
+        const bool is_ahead = ledger_s != 0 && watch->begun_s > ledger_s + 1;
+        watch->place.complete_s = is_ahead ? ledger_s : watch->begun_s;
         watch->place.complete_seq = seq;
     }
     if (is_complete || seq > 0) { /* otherwise the directory has no file that could vanish */
         place_store(watch);
+        markers_exchange(watch);
     }
+}
+
+void backup_watch_checked(const char *from, enum exit_status status, bool is_full)
+{
+    char data[PATH_BYTES_MAX];
+    /* The other statuses say nothing about the backup. */
+    const bool has_result = status == EXIT_DONE || status == EXIT_DATA || status == EXIT_DISK;
+    const int fd = has_result ? open(from, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (fd < 0) {
+        return;
+    }
+    const struct backup_check check = {
+        .end_s = now_s(), .status = (uint8_t)status, .is_full = is_full};
+    const struct backup_check old = checked_read(fd);
+    if (source_read(fd, data) && backup_check_replaces(&check, &old, check.end_s)) {
+        struct buffer bytes;
+        buffer_init(&bytes, NOTE_BYTES_MAX);
+        backup_check_write(&bytes, &check);
+        const bool is_kept =
+            !bytes.failed && note_write(fd, &note_checked, bytes.data, bytes.size) == STATUS_OK;
+        const int error = errno;
+        buffer_deinit(&bytes);
+        note_give(fd, &note_checked, note_source.name);
+        if (!check_deliver(fd, data, &check) && !is_kept) {
+            (void)fprintf(stderr,
+                          "payledgerd: warning: %s: cannot record this check, so status and alerts "
+                          "will not show it: %s\n",
+                          from, strerror(error));
+        }
+    }
+    (void)close(fd);
 }

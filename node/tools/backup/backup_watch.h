@@ -1,6 +1,6 @@
 /*
- * Keeps the record of backups for one run. A problem with the record only prints a warning, because
- * it must never prevent a backup.
+ * Keeps the record of backups for one run or check. A problem with the record only prints a
+ * warning, because it must never prevent a backup.
  */
 #ifndef NODE_BACKUP_WATCH_H
 #define NODE_BACKUP_WATCH_H
@@ -20,7 +20,13 @@ void backup_watch_begin(struct backup_watch *watch, const char *data, struct bac
 /* Does the same for a run that has failed to open or continue the backup in `to`. */
 void backup_watch_unusable(const char *data, const char *to);
 
-/* Records that the backup ends at `seq`. is_complete: it has all payments from before the run. */
-void backup_watch_end(struct backup_watch *watch, uint64_t seq, bool is_complete);
+/* Records that the backup ends at `seq`. is_complete: it has all payments from before the run.
+ * ledger_ns: the current ledger time, which corrects a clock that is ahead; 0: it is not known. */
+void backup_watch_end(struct backup_watch *watch, uint64_t seq, bool is_complete,
+                      int64_t ledger_ns);
+
+/* Records the result of a check in the backup, and in the record of the node that wrote the backup
+ * if that node is on this machine. Otherwise the next run carries the result there. */
+void backup_watch_checked(const char *from, enum exit_status status, bool is_full);
 
 #endif

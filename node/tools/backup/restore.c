@@ -9,6 +9,7 @@
 #include "node/datadir/directory.h"
 #include "node/tools/backup/backup.h"
 #include "node/tools/backup/backup_files.h"
+#include "node/tools/backup/backup_watch.h"
 #include "node/tools/backup/restore_later.h"
 #include "node/tools/check.h"
 #include "node/tools/survivor.h"
@@ -417,7 +418,7 @@ static void check_full(struct restore *restore, const char *from, char *error, s
     (void)close(fd);
 }
 
-enum exit_status restore_check(const char *from, bool full)
+static enum exit_status files_check(const char *from, bool full)
 {
     struct restore restore = {.until = {UINT64_MAX, INT64_MAX}};
     char error[BACKUP_ERROR_BYTES] = "";
@@ -434,4 +435,11 @@ enum exit_status restore_check(const char *from, bool full)
         end_print(&restore.end, from);
     }
     return restore_end(&restore, error);
+}
+
+enum exit_status restore_check(const char *from, bool full)
+{
+    const enum exit_status status = files_check(from, full);
+    backup_watch_checked(from, status, full);
+    return status;
 }

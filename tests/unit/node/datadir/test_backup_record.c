@@ -71,10 +71,22 @@ static void runs_that_write_nothing_remember_what_was_lost(void **state)
     assert_int_equal(place.lost.seq, 100);
 }
 
+static void only_a_later_check_of_the_same_depth_clears_a_failure(void **state)
+{
+    (void)state;
+    const struct backup_check failed = {.end_s = 1000, .status = 65, .is_full = true};
+    assert_false(backup_check_replaces(&(struct backup_check){1001, 0, false}, &failed, 1001));
+    assert_false(backup_check_replaces(&(struct backup_check){999, 0, true}, &failed, 1001));
+    assert_true(backup_check_replaces(&(struct backup_check){1001, 0, true}, &failed, 1001));
+    /* The failed one had a clock that was ahead. */
+    assert_true(backup_check_replaces(&(struct backup_check){500, 0, true}, &failed, 500));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_newest_places_are_kept),
+        cmocka_unit_test(only_a_later_check_of_the_same_depth_clears_a_failure),
         cmocka_unit_test(a_missing_volume_is_reported_until_it_returns),
         cmocka_unit_test(missing_files_are_reported_for_a_day),
         cmocka_unit_test(a_stray_copy_does_not_pass_for_the_volume),

@@ -1,0 +1,106 @@
+/* The files are read by an errand, because they may be on a slow disk. */
+#include "node/config_watch.h"
+
+#include "base/system/log.h"
+#include "node/config/config_change.h"
+#include "node/config/credentials.h"
+#include "node/policy/problems.h"
+#include "node/state/errand.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+static const char *const PART = "reload";
+
+enum { CONFIG_WATCH_MS = 5000 };
+
+struct config_watch {
+    struct errand errand;
+    uint64_t read_at_ns;
+    bool reload_failed;
+    char logged[CREDENTIALS_ERROR_BYTES];
+    /* What the errand found. */
+    bool is_valid;
+    struct config fresh;
+    struct credentials found;
+    char error[CREDENTIALS_ERROR_BYTES];
+};
+
+void config_watch_open(struct node *node)
+{
+    node->config_watch = node_state_new(node, sizeof(*node->config_watch));
+    /* A pipe can be read only once, and a development node has no file. */
+    struct stat file;
+    if (node->config->dev != NULL || stat(node->config->path, &file) != 0 ||
+        !S_ISREG(file.st_mode)) {
+        node->config_watch->read_at_ns = UINT64_MAX;
+    }
+}
+
+static void files_read(struct node *node)
+{
+    struct config_watch *watch = node->config_watch;
+    watch->is_valid = config_load(&watch->fresh, node->config->path, node->id, watch->error,
+                                  sizeof(watch->error)) == STATUS_OK &&
+                      credentials_check_quietly(&watch->fresh, &watch->found, watch->error);
+}
+
+/* Unless the files are invalid, watch->error gets the keys that need a restart. */
+static enum config_state state_find(const struct node *node, struct config_watch *watch)
+{
+    const struct config *now = node->config;
+    if (!watch->is_valid) {
+        return CONFIG_INVALID;
+    }
+    if (!config_same_cluster(now, &watch->fresh)) {
+        (void)snprintf(watch->error, sizeof(watch->error),
+                       "%s: the cluster name differs from that of the running node", now->path);
+        return CONFIG_INVALID;
+    }
+    config_pending(now, &watch->fresh, watch->error);
+    if (watch->error[0] != '\0') {
+        return CONFIG_NEEDS_RESTART;
+    }
+    const struct consensus_trust trust = consensus_trust(node->consensus);
+    const bool same_certificates = (uint64_t)watch->found.ends.own_s ==
+                                       metric_get(&node->metrics, METRIC_CERTIFICATE_END_NODE) &&
+                                   watch->found.cas == trust.cas &&
+                                   watch->found.revoked == trust.revoked;
+    return watch->reload_failed || !same_certificates || !config_is_adopted(now, &watch->fresh)
+               ? CONFIG_NEEDS_RELOAD
+               : CONFIG_IN_EFFECT;
+}
+
+static void state_publish(struct node *node)
+{
+    struct config_watch *watch = node->config_watch;
+    if (node->consensus == NULL || node->stop == STOP_CLOSE) {
+        return;
+    }
+    const enum config_state state = state_find(node, watch);
+    if (state == CONFIG_INVALID && strcmp(watch->error, watch->logged) != 0) {
+        log_warn(PART, "the next start would fail: %s", watch->error);
+    } else if (state == CONFIG_NEEDS_RESTART && strcmp(watch->error, watch->logged) != 0) {
+        log_info(PART, "the next start changes: %s", watch->error);
+    }
+    memcpy(watch->logged, watch->error, sizeof(watch->logged));
+    metric_set(&node->metrics, METRIC_CONFIG_STATE, state);
+    metric_set(&node->metrics, METRIC_ADMIN_LINE, node->config->has_admin);
+}
+
+void config_watch_tick(struct node *node, uint64_t now_ns)
+{
+    struct config_watch *watch = node->config_watch;
+    if (now_ns >= watch->read_at_ns && !watch->errand.is_busy) {
+        watch->read_at_ns = now_ns + CONFIG_WATCH_MS * UINT64_C(1000000);
+        errand_start(node, &watch->errand, files_read, state_publish);
+    }
+}
+
+void config_watch_reloaded(struct node *node, bool has_succeeded)
+{
+    struct config_watch *watch = node->config_watch;
+    watch->reload_failed = !has_succeeded;
+    watch->read_at_ns = watch->read_at_ns == UINT64_MAX ? UINT64_MAX : 0;
+}
