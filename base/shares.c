@@ -13,6 +13,12 @@ uint16_t share_slot_of_user(uint64_t number)
     return (uint16_t)(number % USER_SHARES);
 }
 
+/* Users are numbered upwards, so groups take their slots from the other end. */
+uint16_t share_slot_of_delegates(uint64_t parent)
+{
+    return (uint16_t)(USER_SHARES - 1 - parent % USER_SHARES);
+}
+
 uint16_t share_slot_of_connection(uint32_t number)
 {
     return (uint16_t)(USER_SHARES + number % CONNECTION_SHARES);

@@ -1,8 +1,8 @@
 /*
  * How much of one resource each client holds, and which client holds most. Any thread.
  *
- * A client is a user, or a connection without one. Clients map to a fixed number of slots, and
- * those in the same slot count as one.
+ * A client is a user, the group of a user's delegated users, or a connection without a user.
+ * Clients map to a fixed number of slots, and those in the same slot count as one.
  */
 #ifndef BASE_SHARES_H
 #define BASE_SHARES_H
@@ -18,7 +18,8 @@ enum { SHARE_SLOTS = USER_SHARES + CONNECTION_SHARES };
 /* Whose request this is. */
 struct client_share {
     uint16_t slot;
-    bool urgent; /* from an administrator whose connection has no other request in flight */
+    uint16_t delegate; /* 1 + the slot of the delegated user, if `slot` is that of its group */
+    bool urgent;       /* from an administrator whose connection has no other request in flight */
 };
 
 /* Zeroed: nobody holds anything. */
@@ -28,6 +29,7 @@ struct shares {
 };
 
 uint16_t share_slot_of_user(uint64_t number);
+uint16_t share_slot_of_delegates(uint64_t parent);
 uint16_t share_slot_of_connection(uint32_t number);
 
 void shares_take(struct shares *shares, uint16_t slot, uint32_t amount);

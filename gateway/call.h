@@ -37,6 +37,7 @@ enum method_kind {
     METHOD_LEDGER_DIGEST,
     METHOD_CLUSTER_STATUS,
     METHOD_CLUSTER_CLOCK,
+    METHOD_CLUSTER_CLIENTS,
     METHOD_CLUSTER_ADD,
     METHOD_CLUSTER_REMOVE,
     METHOD_CLUSTER_LEAD,
@@ -152,6 +153,7 @@ struct call {
     struct exchange *exchange;
     struct list waiting;          /* in the worker's, while the node has the call */
     uint64_t bytes;               /* its part of the session's window */
+    uint64_t scanned_ns;          /* the time that its scan has run, without the pauses */
     bool given_up;                /* the client was answered while the node had the call */
     struct call *earlier, *later; /* gateway/session/call_order.h */
 };

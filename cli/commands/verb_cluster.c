@@ -1,4 +1,4 @@
-/* cluster clock: what the nodes' clocks show, and a person's word about them. */
+/* cluster clock and cluster clients: the nodes' clocks, and the busiest clients of one node. */
 #include "base/system/clock.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/table.h"
@@ -100,4 +100,43 @@ enum client_exit cluster_clock_run(struct console *console)
             span);
     }
     return set && refused_ns != 0 ? CLIENT_REFUSED : CLIENT_DONE;
+}
+
+static void client_row(struct table *table, const struct value *client)
+{
+    char name[ACCOUNT_ID_BYTES_MAX + 32];
+    const struct text user = member_text(client, "user");
+    (void)snprintf(name, sizeof(name), "%s%.*s",
+                   member_boolean(client, "delegates") ? "delegates of " : "", (int)user.size,
+                   user.data);
+    table_string(table, user.size > 0 ? name : "(no API key)");
+    table_integer(table, member_integer(client, "connections"));
+    table_integer(table, member_integer(client, "subscriptions"));
+    table_integer(table, member_integer(client, "requests_per_second"));
+    table_integer(table, member_integer(client, "rejections"));
+    table_integer(table, member_integer(client, "memory_bytes") / 1024);
+    table_cell(table, member_text(client, "address"));
+}
+
+enum client_exit cluster_clients_run(struct console *console)
+{
+    struct json_writer writer = console_params(console);
+    json_object_close(&writer);
+    struct reply reply;
+    const enum client_exit end = console_call(console, "cluster.clients", &reply);
+    if (end != CLIENT_DONE || console_json(console, &reply)) {
+        return end;
+    }
+    (void)fprintf(console->out, "the busiest clients of node %lld, in the last 5 seconds:\n",
+                  (long long)member_integer(reply.result, "node"));
+    struct table table;
+    table_init(&table,
+               "user|>connections|>subscriptions|>requests/s|>rejections|>memory KiB|address");
+    for (const struct value *row = value_first(member(reply.result, "clients")); row != NULL;
+         row = value_next(row)) {
+        client_row(&table, row);
+    }
+    table_print(&table, console->out);
+    table_deinit(&table);
+    return CLIENT_DONE;
 }

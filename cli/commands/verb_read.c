@@ -222,18 +222,33 @@ static void status_level(const struct console *console, const struct value *stat
     }
 }
 
+static void age_format(const struct value *object, char age[SPAN_TEXT_BYTES])
+{
+    const int64_t age_s = member_integer(object, "age_seconds");
+    (void)snprintf(age, SPAN_TEXT_BYTES, "0 s");
+    if (age_s > 0 && age_s < INT64_MAX / 1000000000) {
+        span_format(age_s * 1000000000, age);
+    }
+}
+
 static void status_backup(const struct console *console, const struct value *status)
 {
     const struct value *backup = member(status, "backup");
+    const struct value *check = member(status, "backup_check");
+    char age[SPAN_TEXT_BYTES];
+    if (check != NULL) {
+        age_format(check, age);
+        (void)fprintf(console->out, "last backup check: %s %s ago, of node %lld\n",
+                      member_boolean(check, "passed") ? "passed" : "FAILED", age,
+                      (long long)member_integer(check, "node"));
+    } else if (backup != NULL) {
+        (void)fprintf(console->out, "last backup check: none recorded\n");
+    }
     if (backup == NULL) {
         (void)fprintf(console->out, "newest backup: none recorded\n");
         return;
     }
-    const int64_t age_s = member_integer(backup, "age_seconds");
-    char age[SPAN_TEXT_BYTES] = "0 s";
-    if (age_s > 0 && age_s < INT64_MAX / 1000000000) {
-        span_format(age_s * 1000000000, age);
-    }
+    age_format(backup, age);
     (void)fprintf(console->out, "newest backup: %s old, up to seq %lld, of node %lld\n", age,
                   (long long)member_integer(backup, "seq"),
                   (long long)member_integer(backup, "node"));

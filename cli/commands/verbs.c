@@ -418,6 +418,10 @@ static const struct verb verbs[] = {
      "Data about other nodes is about 100 ms old. Nodes at the same seq must have the same "
      "digest.\n",
      no_options, 0, 0, status_run},
+    {"cluster clients", "", "show the busiest clients of a node",
+     "Each node counts only its own connections, so name one node with --node. Requests and\n"
+     "rejections are those of the last 5 seconds.\n",
+     no_options, 0, 0, cluster_clients_run},
     {"cluster clock", "[--set | --advance-to TIME]", "compare ledger time with each node's clock",
      "States: sure (a quorum of the clocks agrees), held (no quorum agrees, so the last agreed "
      "clock\n"

@@ -111,6 +111,7 @@ enum client_exit access_open_run(struct console *console);
 enum client_exit whoami_run(struct console *console);
 enum client_exit cluster_add_run(struct console *console);
 enum client_exit cluster_remove_run(struct console *console);
+enum client_exit cluster_clients_run(struct console *console);
 enum client_exit cluster_lead_run(struct console *console);
 enum client_exit pki_add_run(struct console *console);
 enum client_exit call_run(struct console *console);

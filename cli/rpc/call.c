@@ -351,7 +351,8 @@ static bool method_reads(const char *method)
     return dot != NULL &&
            (strcmp(dot, ".get") == 0 || strcmp(dot, ".list") == 0 ||
             strncmp(method, "ledger.", 7) == 0 || strncmp(method, "rpc.", 4) == 0 ||
-            strcmp(method, "cluster.status") == 0 || strcmp(method, "cluster.clock") == 0);
+            strcmp(method, "cluster.status") == 0 || strcmp(method, "cluster.clock") == 0 ||
+            strcmp(method, "cluster.clients") == 0);
 }
 
 /* A pause before the next attempt, as long as the answer says; none for a node not tried yet. */

@@ -10,12 +10,12 @@ bool feed_make_room(struct session *session)
     if (worker->feeds_count < worker->feeds_max) {
         return true;
     }
-    struct worker_party *largest = party_largest(worker, HOLDING_FEEDS);
-    if (!party_gives_way(largest, session, HOLDING_FEEDS)) {
+    struct session *holder =
+        party_giving_way(party_largest(worker, HOLDING_FEEDS), session, HOLDING_FEEDS);
+    if (holder == NULL) {
         party_report(session, SHORTAGE_FEEDS);
         return false;
     }
-    struct session *holder = party_largest_session(largest, HOLDING_FEEDS);
     struct feed *feed = CONTAINER_OF(holder->feeds.next, struct feed, node);
     party_report(holder, SHORTAGE_FEEDS);
     if (feed->call != NULL) {

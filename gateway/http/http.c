@@ -358,6 +358,19 @@ bool http_in_body(const struct http *http)
     return http->stage > STAGE_HEADERS && http->stage < STAGE_COMPLETE;
 }
 
+struct text http_authorization(const struct http *http)
+{
+    assert(http_in_body(http));
+    return http->message.authorization;
+}
+
+void http_body_release(struct http *http)
+{
+    buffer_deinit(&http->body);
+    buffer_init(&http->body, MESSAGE_BYTES_MAX);
+    http->message.body = TEXT("");
+}
+
 size_t http_bytes(const struct http *http)
 {
     return http->line.capacity + http->head.texts.capacity + http->body.capacity;

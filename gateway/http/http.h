@@ -68,6 +68,10 @@ bool http_wants_continue(struct http *http);
 bool http_idle(const struct http *http);
 /* True while the head is complete and the body is not. */
 bool http_in_body(const struct http *http);
+/* The Authorization header of a request whose body is being read, borrowed as the message is. */
+struct text http_authorization(const struct http *http);
+/* Frees the body of a complete message, which is empty afterwards. The head stays. */
+void http_body_release(struct http *http);
 /* Memory held for the message being read. */
 size_t http_bytes(const struct http *http);
 /* Forgets the message and its memory; the next one may follow. */

@@ -42,6 +42,7 @@ static const struct method *const rows[METHOD_COUNT] = {
     [METHOD_LEDGER_DIGEST] = &method_ledger_digest,
     [METHOD_CLUSTER_STATUS] = &method_cluster_status,
     [METHOD_CLUSTER_CLOCK] = &method_cluster_clock,
+    [METHOD_CLUSTER_CLIENTS] = &method_cluster_clients,
     [METHOD_CLUSTER_ADD] = &method_cluster_add,
     [METHOD_CLUSTER_REMOVE] = &method_cluster_remove,
     [METHOD_CLUSTER_LEAD] = &method_cluster_lead,

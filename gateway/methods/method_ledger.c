@@ -1,6 +1,6 @@
 /*
- * ledger.info, ledger.digest, cluster.status, cluster.clock, rpc.discover: questions about the
- * whole.
+ * ledger.info, ledger.digest, cluster.status, cluster.clients, cluster.clock, rpc.discover:
+ * questions about the whole.
  */
 #include "base/check.h"
 #include "gateway/methods/method_table.h"
@@ -85,6 +85,14 @@ const struct method method_cluster_status = {
     .summary = "Returns cluster health as seen by the responding node",
     .parse = nothing_parse,
     .object = status_schema,
+};
+
+const struct method method_cluster_clients = {
+    .name = "cluster.clients",
+    .right = RIGHT_OPERATE,
+    .summary = "Returns the busiest clients of the responding node",
+    .parse = nothing_parse,
+    .object = clients_schema,
 };
 
 enum { CLOCK_SET, CLOCK_ADVANCE_TO };

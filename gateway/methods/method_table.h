@@ -59,6 +59,7 @@ extern const struct method method_ledger_info;
 extern const struct method method_ledger_digest;
 extern const struct method method_cluster_status;
 extern const struct method method_cluster_clock;
+extern const struct method method_cluster_clients;
 extern const struct method method_cluster_add;
 extern const struct method method_cluster_remove;
 extern const struct method method_cluster_lead;

@@ -60,6 +60,8 @@ async function call(method, params) {
 export const read = (method, params) =>
   call(method, { stale: performance.now() > session.freshUntil || null, ...params })
 
+export const busiestClients = () => call('cluster.clients', {})
+
 /** Sends a request that is safe to repeat. Without a final response, the error's `cause` is
  * `unknown`. @template {keyof Results} M @param {M} method @param {object} params */
 export async function write(method, params) {

@@ -1,5 +1,5 @@
-// The cluster's health, charts and nodes, from `cluster.status` and `/metrics`.
-import { request } from './api.js'
+// The cluster's health, charts, nodes and clients, from `cluster.*` and `/metrics`.
+import { busiestClients, codeOf, request } from './api.js'
 import { chart } from './chart.js'
 import { badge, facts, heading, make, note, section, table, update } from './dom.js'
 import { bytes, capital, duration, grouped, moment } from './format.js'
@@ -117,6 +117,34 @@ export const problems = (/** @type {Status} */ status) => status.problems
 export const hiddenCluster = () => note('Your API key may not see the totals, charts and nodes. '
   + 'They need read access to all accounts.')
 
+/** Asks once for each sample, and no more after the key was found to lack the role.
+ * @param {AbortSignal} signal */
+function clientsTable(signal) {
+  const box = make('div', { id: 'clients' })
+  let asks = true
+  watch(signal, async () => {
+    if (!asks) return
+    asks = false
+    try {
+      const { clients } = await busiestClients()
+      update(box, table('User|>Connections|>Subscriptions|>Requests per second|>Rejections|>Memory|'
+        + 'Address', clients.map((one) => [
+        one.user ? `${one.delegates ? 'Delegates of ' : ''}${one.user}` : 'No API key',
+        grouped(one.connections), grouped(one.subscriptions), grouped(one.requests_per_second),
+        grouped(one.rejections), bytes(one.memory_bytes), one.address])))
+      asks = true
+    } catch (error) {
+      asks = codeOf(error) !== 'not_allowed'
+      update(box, note(asks ? 'No response.' : 'This needs the role operate or admin.'))
+    }
+  })
+  return box
+}
+
+/** @param {Status} status */
+const lastCheck = ({ backup_check: check }) => !check ? 'None'
+  : `${check.passed ? 'Passed' : 'Failed'} ${duration(1000 * check.age_seconds)} ago`
+
 /** @param {Route} route */
 export async function clusterView({ signal }) {
   if (samples.length === 0) return [heading('Cluster'), hiddenCluster()]
@@ -128,10 +156,12 @@ export async function clusterView({ signal }) {
       + '>Certificate|Version|>Uptime', status.nodes.map((node) => nodeRow(node, status))))
     update(backup, status.backup ? facts('figures', {
       Age: duration(1000 * status.backup.age_seconds), 'Up to seq': grouped(status.backup.seq),
-      Node: String(status.backup.node) }) : note('No backup is recorded.'))
+      Node: String(status.backup.node), 'Last check': lastCheck(status) })
+      : note('No backup is recorded.'))
     update(errors, facts('figures', { Overloaded: grouped(overloaded), Unknown: grouped(unknown),
       Other: grouped(Math.max(all - overloaded - unknown, 0)) }))
   })
   return [heading('Cluster'), charts(signal), section('Nodes', nodes),
+    section('Busiest clients of this node', clientsTable(signal)),
     section('Errors in the last minute', errors), section('Newest backup', backup)]
 }

@@ -14,6 +14,7 @@ export type Results = Wire<{
   'account.statement': t.AccountStatementResult
   'account.sum': t.AccountSumResult
   'account.update': t.AccountUpdateResult
+  'cluster.clients': t.ClusterClientsResult
   'cluster.status': t.ClusterStatusResult
   'currency.list': t.CurrencyListResult
   'event.list': Omit<t.EventListResult, 'events'> & { events: t.PaymentEvent[] }

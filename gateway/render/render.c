@@ -208,6 +208,17 @@ void render_login(const struct rpc_request *request, const struct login *login, 
     reply_end(&writer);
 }
 
+void render_clients(const struct rpc_request *request, const struct busy_clients *busy,
+                    struct buffer *out)
+{
+    struct json_writer writer = reply_begin(request, out);
+    json_key(&writer, "result");
+    json_object_open(&writer);
+    clients_json(&writer, busy);
+    json_object_close(&writer);
+    reply_end(&writer);
+}
+
 /* Writes the result of a method of the cluster, from this node's view of it. */
 static void cluster_result_write(struct json_writer *writer, const struct rpc_request *request,
                                  const struct gateway_backend *backend)

@@ -26,6 +26,10 @@ void render_code(const struct rpc_request *request, enum code code, struct buffe
 /* session.login was good. */
 void render_login(const struct rpc_request *request, const struct login *login, struct buffer *out);
 
+/* The result of cluster.clients. */
+void render_clients(const struct rpc_request *request, const struct busy_clients *busy,
+                    struct buffer *out);
+
 /* PREPARED_IMMEDIATE: cluster.status, cluster.clock, rpc.discover, a batch without one item fit to
  * be sent. */
 void render_immediate(const struct call *call, const struct gateway_backend *backend,

@@ -136,6 +136,28 @@ static const struct cluster_node *backup_node(const struct cluster_status *statu
     return newest;
 }
 
+/* The node with a failed check of its backup, or else with the newest check, or NULL. */
+static const struct cluster_node *backup_check_node(const struct cluster_status *status)
+{
+    const struct cluster_node *newest = NULL;
+    uint64_t newest_s = 0;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        const struct cluster_node *node = &status->nodes[i];
+        const uint64_t time_s = node->counters[METRIC_BACKUP_CHECK_TIME];
+        if (time_s == 0 || time_s > TIME_NS_MAX / NS_PER_SECOND) {
+            continue;
+        }
+        if (node->counters[METRIC_BACKUP_CHECK_STATUS] != 0) {
+            return node;
+        }
+        if (time_s > newest_s) {
+            newest = node;
+            newest_s = time_s;
+        }
+    }
+    return newest;
+}
+
 static uint64_t seconds_since(uint64_t time_s, int64_t wall_ns)
 {
     const uint64_t now_s = (uint64_t)(wall_ns / NS_PER_SECOND);

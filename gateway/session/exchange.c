@@ -453,7 +453,11 @@ static void request_begin(struct exchange *exchange, struct call *call, const st
         login_begin(session, call);
         break;
     case PREPARED_IMMEDIATE:
-        render_immediate(call, &options->backend, exchange_reply_begin(session));
+        if (call->rpc.method == METHOD_CLUSTER_CLIENTS) {
+            usage_render(session->worker, &call->rpc, exchange_reply_begin(session));
+        } else {
+            render_immediate(call, &options->backend, exchange_reply_begin(session));
+        }
         call->rpc.refusals.items = call->rpc.refused_count;
         if (exchange_reply_fits(exchange, REPLIES_WHOLE_BYTES_MAX)) {
             request_told(session, &call->rpc, NULL, CODE_OK);

@@ -115,11 +115,16 @@ static struct sender sender_of(const struct session *session)
     return login->given && login->found ? login->who.sender : (struct sender){.user = 0};
 }
 
-uint64_t login_principal(const struct session *session)
+uint64_t login_user(const struct session *session)
+{
+    return sender_of(session).user;
+}
+
+uint64_t login_client(const struct session *session)
 {
     const struct user *user = &session->login.who.user;
     const uint64_t number = sender_of(session).user;
-    return number != 0 && user_is_lent(user) ? user->maker : number;
+    return number != 0 && user_is_lent(user) ? user->maker | CLIENT_DELEGATES : number;
 }
 
 bool login_is_admin(const struct session *session)
@@ -130,8 +135,10 @@ bool login_is_admin(const struct session *session)
 
 struct client_share login_share(const struct session *session)
 {
-    return (struct client_share){.slot = session->party->slot,
-                                 .urgent = session->requests_count == 0 && login_is_admin(session)};
+    return (struct client_share){
+        .slot = session->party->slot,
+        .delegate = session->delegate != NULL ? (uint16_t)(session->delegate->slot + 1) : 0,
+        .urgent = session->requests_count == 0 && login_is_admin(session)};
 }
 
 void login_stamp(const struct session *session, struct call *call)

@@ -17,14 +17,19 @@
  */
 bool login_take(struct session *session, struct text authorization);
 
+/* The same for a request whose body is still arriving. It never waits: the key may stay unknown. */
+void login_take_early(struct session *session, struct text authorization);
+
 /*
  * CODE_OK, or why nothing is executed for this session or shown to it at present: LOGIN_REQUIRED,
  * KEY_UNKNOWN, or what kept this node from finding out whose the key is.
  */
 enum code login_refusal(struct session *session);
 
-/* The user for which the session counts: a delegated user's parent, or the user itself. 0: none. */
-uint64_t login_principal(const struct session *session);
+/* The number of the session's user. 0: none. */
+uint64_t login_user(const struct session *session);
+/* The same, but for a delegated user its parent's number with CLIENT_DELEGATES. */
+uint64_t login_client(const struct session *session);
 /* True for an administrator or operator, as login_refusal said last. */
 bool login_is_admin(const struct session *session);
 /* For which client the session's next request counts. */

@@ -143,6 +143,14 @@ bool login_take(struct session *session, struct text authorization)
                       key_authorization(authorization, &fingerprint) ? &fingerprint : NULL);
 }
 
+void login_take_early(struct session *session, struct text authorization)
+{
+    (void)login_take(session, authorization);
+    list_remove(&session->login.node);
+    (void)login_refusal(session);
+    party_update(session);
+}
+
 void login_begin(struct session *session, const struct call *call)
 {
     session->login.request = call->rpc.id;

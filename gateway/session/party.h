@@ -1,6 +1,7 @@
 /*
- * A party is one client as a worker sees it: a user together with its delegated users, or a single
- * connection without a user. When a resource runs short, the party that holds most of it gives way
+ * A party is one client as a worker sees it: a user, the group of a user's delegated users, or a
+ * single connection without a user. When a resource runs short, the party that holds most of it
+ * gives way, and within a group the delegate that holds most
  * (docs/internals/overload.md#fair-sharing). Everything here runs on the worker's thread.
  */
 #ifndef GATEWAY_PARTY_H
@@ -11,21 +12,31 @@
 struct gateway_worker;
 struct session;
 
-/* Memory is counted in units of RESPONSE_UNIT_BYTES. */
-enum holding { HOLDING_CONNECTIONS, HOLDING_FEEDS, HOLDING_MEMORY, HOLDINGS };
+/* Responses (HOLDING_MEMORY) and input are counted in whole units of RESPONSE_UNIT_BYTES. */
+enum holding { HOLDING_CONNECTIONS, HOLDING_FEEDS, HOLDING_MEMORY, HOLDING_INPUT, HOLDINGS };
+
+/* What a client did since the last sweep ([0]), and before. */
+struct activity {
+    uint32_t requests[USAGE_SWEEPS], rejections[USAGE_SWEEPS];
+};
 
 struct worker_party {
     struct list node;     /* in the worker's users */
     struct list bucket;   /* in the worker's buckets */
     struct list sessions; /* the oldest first */
-    uint64_t user;        /* 0: the party is one connection */
+    uint64_t user;        /* 0: the party is one connection; a group has CLIENT_DELEGATES */
+    bool is_delegate;     /* it only counts one user's part of a group, and has no `sessions` */
     uint16_t slot;        /* base/shares.h */
+    uint32_t sessions_count;
     uint32_t held[HOLDINGS];
-    struct list lane;    /* in one of the worker's lanes, while sessions wait */
-    struct list waiting; /* sessions that wait for a turn */
-    uint64_t turn;       /* the turn in which spent_ns was spent */
-    uint64_t spent_ns;   /* on everything but scans */
-    uint64_t busy_ns;    /* on everything, since the last sweep */
+    struct activity activity;
+    struct client_usage *usage; /* during usage_sweep */
+    struct list lane;           /* in one of the worker's lanes, while sessions wait */
+    struct list waiting;        /* sessions that wait for a turn */
+    struct list light; /* the same, of delegates that have used little of the group's time */
+    uint64_t turn;     /* the turn in which spent_ns was spent */
+    uint64_t spent_ns; /* on everything but scans */
+    uint64_t busy_ns;  /* on everything, since the last sweep */
 };
 
 /* A session's part in its party. */
@@ -38,7 +49,7 @@ struct party_member {
 /* The response memory of all workers. */
 struct response_memory {
     _Atomic uint32_t total;
-    struct shares shares;
+    struct shares shares, delegates;
 };
 
 enum { LANE_NEW, LANE_BUSY, PARTY_LANES };
@@ -47,6 +58,7 @@ struct worker_parties {
     struct list users;
     struct list buckets[PARTY_BUCKETS];
     struct list lanes[PARTY_LANES];
+    struct activity keyless;           /* of all connections without a user */
     const struct worker_party *served; /* the party that turns_run is serving, or NULL */
     uint64_t turn;
     uint64_t charged_ns; /* the worker's time is accounted for up to here */
@@ -58,8 +70,8 @@ struct worker_parties {
 /* ---- party.c: who holds what */
 
 void parties_init(struct worker_parties *parties);
-/* Frees the parties that have no session left. */
-void parties_sweep(struct worker_parties *parties);
+/* Frees the parties that have no session left, and no recent activity unless `ends`. */
+void parties_sweep(struct worker_parties *parties, bool ends);
 
 /* A new session is a party of its own. */
 void party_enter(struct session *session, int fd);
@@ -72,11 +84,16 @@ void party_hold(struct session *session, enum holding holding, uint32_t amount);
 /* The worker's user, or any of its parties, that holds most. NULL: none holds anything. */
 struct worker_party *party_largest_user(struct gateway_worker *worker, enum holding holding);
 struct worker_party *party_largest(struct gateway_worker *worker, enum holding holding);
-/* The oldest of the party's sessions that hold most. */
+/* The oldest session that holds most, among those of the party or of its largest delegate. */
 struct session *party_largest_session(struct worker_party *party, enum holding holding);
-/* Must `holder` (may be NULL) give up one connection or feed for this session? */
-bool party_gives_way(const struct worker_party *holder, const struct session *session,
-                     enum holding holding);
+/*
+ * The session that must give up one connection or feed for this one: a session of `largest` (which
+ * may be NULL), or of another delegate in the same group. NULL: none must.
+ */
+struct session *party_giving_way(struct worker_party *largest, const struct session *session,
+                                 enum holding holding);
+/* Counts a request that has got its response. */
+void party_count_request(const struct session *session);
 /* Tells the node, for its log and status, that this session's party had to give way. */
 void party_report(const struct session *session, enum shortage shortage);
 

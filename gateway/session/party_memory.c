@@ -10,6 +10,16 @@ static uint64_t node_bytes(const struct gateway_worker *worker)
     return (uint64_t)atomic_load(&worker->memory->total) * RESPONSE_UNIT_BYTES;
 }
 
+/* Small delegates can be many, so far above the budget only their group counts. */
+static bool is_minor(const struct session *session)
+{
+    struct response_memory *memory = session->worker->memory;
+    return shares_is_minor(&memory->shares, session->party->slot, 0) ||
+           (session->delegate != NULL &&
+            node_bytes(session->worker) <= session->worker->unsent_bytes_max / 4 * 5 &&
+            shares_is_minor(&memory->delegates, session->delegate->slot, 0));
+}
+
 uint64_t responses_count(struct session *session)
 {
     const uint64_t bytes = session->dropped ? 0
@@ -25,8 +35,7 @@ uint64_t responses_count(struct session *session)
 bool responses_excessive(const struct session *session)
 {
     const struct gateway_worker *worker = session->worker;
-    return node_bytes(worker) > worker->unsent_bytes_max / 4 * 3 &&
-           !shares_is_minor(&worker->memory->shares, session->party->slot, 0);
+    return node_bytes(worker) > worker->unsent_bytes_max / 4 * 3 && !is_minor(session);
 }
 
 bool responses_admit(struct session *session)
@@ -50,9 +59,11 @@ void responses_bound(struct gateway_worker *worker)
 {
     while (node_bytes(worker) > worker->unsent_bytes_max) {
         struct worker_party *party = party_largest(worker, HOLDING_MEMORY);
-        if (party == NULL || shares_is_minor(&worker->memory->shares, party->slot, 0)) {
+        struct session *session =
+            party == NULL ? NULL : party_largest_session(party, HOLDING_MEMORY);
+        if (session == NULL || is_minor(session)) {
             return; /* the largest holder's connections belong to other workers */
         }
-        responses_drop(party_largest_session(party, HOLDING_MEMORY));
+        responses_drop(session);
     }
 }

@@ -2,9 +2,12 @@
  * Shares a worker's time. In one turn of the loop, each party may spend WORKER_SCAN_TURN_US on
  * requests and responses, and all parties together as much on scans. Further work waits in one of
  * two lanes. A party starts in LANE_NEW, which is served first, and moves to LANE_BUSY if it needs
- * more than one turn. Parties rotate within a lane, and sessions within a party.
+ * more than one turn. Parties rotate within a lane, and sessions within a party. Within a group,
+ * the sessions of delegates that have used little of its time go first.
  */
 #include "gateway/session/session.h"
+
+enum { LIGHT_PART = 8 }; /* a delegate with less than this part of its group's time is light */
 
 static const uint64_t TURN_NS = WORKER_SCAN_TURN_US * UINT64_C(1000);
 
@@ -39,6 +42,9 @@ void turn_charge(struct session *session, bool scanned)
     }
     party->spent_ns += scanned ? 0 : spent_ns; /* a user's export must not delay its payments */
     party->busy_ns += spent_ns;
+    if (session->delegate != NULL) {
+        session->delegate->busy_ns += spent_ns;
+    }
 }
 
 void turn_wait(struct session *session)
@@ -48,7 +54,9 @@ void turn_wait(struct session *session)
     if (!list_empty(&session->scanning)) {
         return;
     }
-    list_push(&party->waiting, &session->scanning);
+    const bool is_light =
+        session->delegate != NULL && session->delegate->busy_ns < party->busy_ns / LIGHT_PART;
+    list_push(is_light ? &party->light : &party->waiting, &session->scanning);
     if (party != parties->served && list_empty(&party->lane)) {
         parties->contended = parties->contended || !list_empty(&parties->lanes[LANE_BUSY]);
         list_push(&parties->lanes[turn_allows(session, false) ? LANE_NEW : LANE_BUSY],
@@ -64,22 +72,30 @@ static void unserved_return(struct list *queue, struct list *unserved)
     list_move_all(queue, unserved);
 }
 
-static void party_serve(struct gateway_worker *worker, struct worker_party *party)
+/* False: the party's turn is over. */
+static bool sessions_serve(struct gateway_worker *worker, struct list *waiting)
 {
     struct list sessions;
+    bool goes_on = true;
     list_init(&sessions);
-    list_move_all(&sessions, &party->waiting);
-    worker->parties.served = party;
-    for (struct list *node; (node = list_pop(&sessions)) != NULL;) {
+    list_move_all(&sessions, waiting);
+    for (struct list *node; goes_on && (node = list_pop(&sessions)) != NULL;) {
         struct session *session = CONTAINER_OF(node, struct session, scanning);
         session_pump(session);
-        if (!turn_allows(session, !atomic_load(&worker->draining))) {
-            break;
-        }
+        goes_on = turn_allows(session, !atomic_load(&worker->draining));
+    }
+    unserved_return(waiting, &sessions);
+    return goes_on;
+}
+
+static void party_serve(struct gateway_worker *worker, struct worker_party *party)
+{
+    worker->parties.served = party;
+    if (sessions_serve(worker, &party->light)) {
+        (void)sessions_serve(worker, &party->waiting);
     }
     worker->parties.served = NULL;
-    unserved_return(&party->waiting, &sessions);
-    if (!list_empty(&party->waiting)) {
+    if (!list_empty(&party->light) || !list_empty(&party->waiting)) {
         list_push(&worker->parties.lanes[LANE_BUSY], &party->lane);
     }
 }
@@ -117,6 +133,20 @@ void turns_run(struct gateway_worker *worker)
     }
 }
 
+static struct session *busiest_session(const struct worker_party *party)
+{
+    struct session *best = CONTAINER_OF(party->sessions.next, struct session, member.node);
+    LIST_FOREACH(node, &party->sessions)
+    {
+        struct session *session = CONTAINER_OF(node, struct session, member.node);
+        if (session->delegate != NULL &&
+            (best->delegate == NULL || session->delegate->busy_ns > best->delegate->busy_ns)) {
+            best = session;
+        }
+    }
+    return best;
+}
+
 void turns_sweep(struct gateway_worker *worker)
 {
     const uint64_t half_ns = worker->times->sweep_ms * UINT64_C(1000000) / 2;
@@ -124,9 +154,12 @@ void turns_sweep(struct gateway_worker *worker)
     {
         struct session *session = CONTAINER_OF(node, struct session, node);
         if (worker->parties.contended && session->party->busy_ns > half_ns) {
-            party_report(session, SHORTAGE_TIME);
+            party_report(busiest_session(session->party), SHORTAGE_TIME);
         }
         session->party->busy_ns = 0;
+        if (session->delegate != NULL) {
+            session->delegate->busy_ns = 0;
+        }
     }
     worker->parties.contended = false;
 }

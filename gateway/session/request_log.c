@@ -302,6 +302,7 @@ void request_told(struct session *session, struct rpc_request *request, const st
     assert((unsigned)code <= CODE_VALUE_MAX);
     uint64_t time_us = 0;
     tally_add(&worker->tally.answers[code], 1);
+    party_count_request(session);
     if (code != CODE_OK) {
         session->refused_code = code;
         refused_count(options->metrics, code);

@@ -201,6 +201,7 @@ static void session_serve(struct session *session, const struct http_message *re
         session->http_busy = true;
         session_asks(session);
         exchange_begin(session, request->body);
+        http_body_release(session->http);
         break;
     case ROUTE_STREAM:
         session->http_busy = true;
@@ -247,11 +248,21 @@ static void http_forget(struct session *session)
     session->http_answered = false;
 }
 
+/* A long upload must count for its user from the start. */
+static void http_name(struct session *session)
+{
+    if (!session->is_named && http_in_body(session->http)) {
+        session->is_named = true;
+        login_take_early(session, http_authorization(session->http));
+    }
+}
+
 static size_t http_read(struct session *session, const uint8_t *data, size_t size)
 {
     http_forget(session);
     if (http_idle(session->http)) {
         session->message_ms = session->worker->now_ms;
+        session->is_named = false;
     }
     size_t taken = 0;
     const enum status status = http_feed(session->http, data, size, &taken);
@@ -265,9 +276,12 @@ static size_t http_read(struct session *session, const uint8_t *data, size_t siz
                        code == 413   ? "the body is larger than 4 MiB\n"
                        : code == 503 ? "out of memory\n"
                                      : "malformed HTTP request\n");
-    } else if (http_wants_continue(session->http)) {
-        write_format(&session->output, "HTTP/1.1 100 Continue\r\n\r\n");
-        session_dirty(session);
+    } else {
+        http_name(session);
+        if (http_wants_continue(session->http)) {
+            write_format(&session->output, "HTTP/1.1 100 Continue\r\n\r\n");
+            session_dirty(session);
+        }
     }
     return taken;
 }
@@ -394,6 +408,7 @@ void session_flush(struct session *session)
     }
     list_remove(&session->unflushed);
     http_forget(session);
+    session_hold(session);
     if (session->state == SESSION_CLOSED) {
         return;
     }
@@ -478,7 +493,6 @@ static void on_close(struct stream *stream, void *data, enum status status)
     assert(session->worker->sessions_count > 0);
     session->worker->sessions_count--;
     session->worker->refused_count -= session->refused ? 1 : 0;
-    session->worker->input_bytes -= session->held_bytes;
     http_close(session->http);
     websocket_close(session->websocket);
     buffer_deinit(&session->input);

@@ -57,6 +57,7 @@ struct session {
     struct list guest;      /* in the worker's guests */
     struct gateway_worker *worker;
     struct worker_party *party;
+    struct worker_party *delegate; /* its user, if `party` is a group; else NULL */
     struct party_member member;
     struct stream *stream;
     enum session_state state;
@@ -67,7 +68,7 @@ struct session {
     struct websocket *websocket;
     struct buffer input;    /* read from the stream while requests are not taken */
     struct buffer output;   /* for the stream, when the callback ends */
-    size_t held_bytes;      /* this session's part of worker->input_bytes */
+    bool is_named;          /* HTTP: the key of the unfinished request has been looked up */
     bool refused;           /* one too many: gets 503, but for /livez and its like */
     bool shed;              /* ended since too much was being received */
     bool dropped;           /* its memory is freed in this turn of the loop */
@@ -152,8 +153,8 @@ void session_flush(struct session *session);
 /* Goes on with what had to wait: replies first, then requests. */
 void session_pump(struct session *session);
 /*
- * Counts what the session holds of messages that are not complete. Where all sessions of the worker
- * hold too much together, those that have been at it for longest are ended.
+ * Counts what the session holds of messages that are not complete. If all sessions of the worker
+ * hold too much together, those of the largest holder are ended.
  */
 void session_hold(struct session *session);
 /* True while so much is unsent that nothing more is to be produced. */

@@ -132,19 +132,6 @@ void session_make_room(struct gateway_worker *worker)
     }
 }
 
-/* The oldest session with a place, preferably one without a request in flight. */
-static struct session *party_oldest(struct worker_party *party)
-{
-    LIST_FOREACH(node, &party->sessions)
-    {
-        struct session *session = CONTAINER_OF(node, struct session, member.node);
-        if (!session->refused && session->requests_count == 0) {
-            return session;
-        }
-    }
-    return party_largest_session(party, HOLDING_CONNECTIONS);
-}
-
 /* Each connection without a user holds one place, but a subscriber holds feeds as well. */
 static struct session *subscriber_newest(struct gateway_worker *worker)
 {
@@ -165,8 +152,9 @@ static struct session *displaced_find(const struct session *session, bool stream
     struct worker_party *largest = login_is_admin(session)
                                        ? party_largest(worker, HOLDING_CONNECTIONS)
                                        : party_largest_user(worker, HOLDING_CONNECTIONS);
-    if (party_gives_way(largest, session, HOLDING_CONNECTIONS)) {
-        return party_oldest(largest);
+    struct session *holder = party_giving_way(largest, session, HOLDING_CONNECTIONS);
+    if (holder != NULL) {
+        return holder;
     }
     return streams || session->party->held[HOLDING_CONNECTIONS] > 0 ? NULL
                                                                     : subscriber_newest(worker);

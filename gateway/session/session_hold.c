@@ -1,42 +1,41 @@
 /*
- * Bounds what all sessions of a worker hold of unfinished messages. Who has to go when it is too
- * much is not the one whose bytes came last: a few clients that begin large messages and never end
- * them would keep all others from sending one. The longest unfinished message goes first, and a
- * client that is quick is never the one.
+ * Bounds what all sessions of a worker hold of unfinished messages. The client that holds most
+ * gives way, and its oldest message goes first. Among clients that hold about the same, a quick one
+ * is therefore never ended for those that begin large messages and do not finish them.
  */
 #include "gateway/session/session.h"
 
 #include "base/check.h"
 #include "base/limits.h"
 
-/* While a request is being answered its body is still there, but it is not unfinished. */
-static bool session_unfinished(const struct session *session)
-{
-    return !session->shed && !session->http_busy && session->held_bytes > SESSION_INPUT_BYTES_FREE;
-}
-
+/* A session that was shed counts as empty: what it has left goes with its connection. */
 static void session_count(struct session *session)
 {
-    struct gateway_worker *worker = session->worker;
     size_t held = session->input.capacity;
     held += session->http != NULL ? http_bytes(session->http) : 0;
     held += session->websocket != NULL ? websocket_bytes(session->websocket) : 0;
-    assert(worker->input_bytes >= session->held_bytes);
-    worker->input_bytes += held;
-    worker->input_bytes -= session->held_bytes;
-    session->held_bytes = held;
-    if (!session_unfinished(session)) {
+    const uint32_t units = session->shed ? 0 : (uint32_t)(held / RESPONSE_UNIT_BYTES);
+    if (units == session->member.held[HOLDING_INPUT]) {
+        return;
+    }
+    party_hold(session, HOLDING_INPUT, units);
+    if (units == 0) {
         list_remove(&session->unfinished);
     } else if (list_empty(&session->unfinished)) {
-        list_push(&worker->unfinished, &session->unfinished);
+        list_push(&session->worker->unfinished, &session->unfinished);
     }
 }
 
 /* Ends the session and gives its memory back now: closing may take a while. */
 static void session_shed(struct session *session)
 {
+    party_report(session, SHORTAGE_INPUT);
     session->shed = true;
-    session_end(session, WEBSOCKET_TRY_LATER, "too much request data is buffered; retry later");
+    if (session->state == SESSION_HTTP && session->requests_count > 0) {
+        session_drop(session); /* a 503 would deny a payment that may still be executed */
+    } else {
+        session_end(session, WEBSOCKET_TRY_LATER, "too much request data is buffered; retry later");
+    }
     if (session->state == SESSION_CLOSING) {
         websocket_forget(session->websocket);
     } else if (session->state == SESSION_HTTP) {
@@ -46,11 +45,33 @@ static void session_shed(struct session *session)
     assert(list_empty(&session->unfinished));
 }
 
+/* A request without a valid key goes first, because each such connection is a small client. */
+static struct session *session_to_shed(struct gateway_worker *worker)
+{
+    struct worker_party *largest = party_largest(worker, HOLDING_INPUT);
+    const struct worker_party *delegate = party_largest_session(largest, HOLDING_INPUT)->delegate;
+    struct session *oldest = NULL;
+    LIST_FOREACH(node, &worker->unfinished)
+    {
+        struct session *session = CONTAINER_OF(node, struct session, unfinished);
+        if (session->login.refusal != CODE_OK) {
+            return session;
+        }
+        const bool is_minor =
+            2 * session->party->held[HOLDING_INPUT] < largest->held[HOLDING_INPUT] ||
+            (delegate != NULL && session->delegate != NULL &&
+             2 * session->delegate->held[HOLDING_INPUT] < delegate->held[HOLDING_INPUT]);
+        oldest = oldest == NULL && !is_minor ? session : oldest;
+    }
+    assert(oldest != NULL);
+    return oldest;
+}
+
 void session_hold(struct session *session)
 {
     struct gateway_worker *worker = session->worker;
     session_count(session);
-    while (worker->input_bytes > worker->input_bytes_max && !list_empty(&worker->unfinished)) {
-        session_shed(CONTAINER_OF(worker->unfinished.next, struct session, unfinished));
+    while ((uint64_t)worker->input_units * RESPONSE_UNIT_BYTES > worker->input_bytes_max) {
+        session_shed(session_to_shed(worker));
     }
 }

@@ -125,7 +125,7 @@ void session_sweep_unsent(struct gateway_worker *worker)
     {
         unsent += responses_count(CONTAINER_OF(node, struct session, node));
     }
-    atomic_store(&worker->held_bytes, worker->input_bytes + unsent);
+    atomic_store(&worker->held_bytes, (uint64_t)worker->input_units * RESPONSE_UNIT_BYTES + unsent);
     LIST_FOREACH(node, &worker->sessions)
     {
         struct session *session = CONTAINER_OF(node, struct session, node);

@@ -167,7 +167,8 @@ static void on_sweep(uv_timer_t *timer)
     }
     session_sweep_unsent(worker);
     turns_sweep(worker);
-    parties_sweep(&worker->parties);
+    usage_sweep(worker);
+    parties_sweep(&worker->parties, false);
     worker_flush(worker);
 }
 
@@ -324,6 +325,7 @@ enum status worker_open(struct gateway_worker *worker, const struct gateway_opti
                         struct tls_context *tls, const char *page_policy, int fd)
 {
     assert(fd >= 0 && options->clock != NULL && options->metrics != NULL);
+    const uint64_t input_bytes = NODE_INPUT_BYTES_MAX / options->workers;
     *worker = (struct gateway_worker){
         .options = options,
         .times = &session_times_default,
@@ -331,7 +333,9 @@ enum status worker_open(struct gateway_worker *worker, const struct gateway_opti
         .page_policy = page_policy,
         .sessions_max = options->sessions_max,
         .refused_max = SESSIONS_REFUSED_MAX / options->workers,
-        .input_bytes_max = WORKER_INPUT_BYTES_MAX,
+        .input_bytes_max =
+            input_bytes < WORKER_INPUT_BYTES_MIN ? WORKER_INPUT_BYTES_MIN : input_bytes,
+        .usage = {.lock = PTHREAD_MUTEX_INITIALIZER},
         .unsent_bytes_max = NODE_RESPONSE_BYTES_MAX,
         .feeds_max = WORKER_FEEDS_MAX,
         .team = worker,
@@ -413,8 +417,8 @@ void worker_close(struct gateway_worker *worker)
     const int result = uv_loop_close(&worker->loop);
     assert(result == 0);
     assert(worker->sessions_count == 0 && worker->refused_count == 0);
-    assert(worker->input_bytes == 0);
-    parties_sweep(&worker->parties);
+    assert(worker->input_units == 0);
+    parties_sweep(&worker->parties, true);
     if (worker->listener_fd >= 0) {
         (void)close(worker->listener_fd);
     }

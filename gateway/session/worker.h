@@ -14,6 +14,7 @@
 #include "gateway/json/message.h"
 #include "gateway/session/party.h"
 #include "gateway/session/tally.h"
+#include "gateway/session/usage.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -61,10 +62,11 @@ struct gateway_worker {
     uint64_t unsent_bytes_max;      /* of the whole gateway */
     struct response_memory *memory; /* of the whole gateway; borrowed */
     uint32_t feeds_max;
-    const struct gateway_worker *team; /* all workers of the gateway, this one included */
+    struct gateway_worker *team; /* all workers of the gateway, this one included */
     uint32_t team_count;
     struct rates *rates; /* of the whole gateway; borrowed */
     struct tally tally;
+    struct usage usage;
     struct item_error item_errors[BATCH_ITEMS_MAX]; /* of the batch whose reply is rendered */
     int listener_fd; /* bound; the loop takes it over; -1 afterwards */
     pthread_t thread;
@@ -111,8 +113,8 @@ struct gateway_worker {
     struct buffer filters;                 /* their filters, */
     struct buffer told;                    /* the answer, */
     struct buffer notice;                  /* and one notification at a time */
-    uint64_t input_bytes;                  /* held in unfinished messages of all sessions */
-    struct list unfinished;                /* sessions that hold much of them, the longest first */
+    uint32_t input_units;                  /* HOLDING_INPUT of all sessions */
+    struct list unfinished;                /* sessions that hold some of it, the longest first */
     uint64_t refused_logged_ms;            /* when a refused connection was last logged */
     struct message_reader *reader;
     struct buffer reply; /* one JSON reply at a time */

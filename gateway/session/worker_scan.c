@@ -43,11 +43,17 @@ bool worker_scan_turn(struct call *call)
     const uint64_t now_ns = clock_monotonic_ns(options->clock);
     const uint64_t half_ns = options->request_timeout_ms * UINT64_C(1000000) / 2;
     call->query.hurries = now_ns + half_ns >= call->deadline_ns;
+    const uint64_t before_ns = call->worker->scanned_ns;
     worker_scan_call(call);
+    call->scanned_ns += call->worker->scanned_ns - before_ns;
     struct answer_head head;
     struct reader reader = reader_of(call->answer.data, call->answer.size);
     if (call->query.kind != QUERY_ID_LIST || call->code != CODE_OK ||
         answer_head_read(&reader, &head) != STATUS_OK || head.code != CODE_READ_TIMEOUT) {
+        return true;
+    }
+    if (now_ns >= call->deadline_ns && call->scanned_ns < half_ns) {
+        call->code = CODE_OVERLOADED; /* it mostly waited, so it may succeed another time */
         return true;
     }
     if (now_ns >= call->deadline_ns) {

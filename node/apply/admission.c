@@ -27,28 +27,47 @@ struct pool_claim admission_claim(uint32_t pool, struct client_share share, uint
         .pool = pool, .share = share, .weight = cost + (uint32_t)(bytes / SHARE_COST_BYTES)};
 }
 
+static enum reserve reserve_find(struct pool *pool, const struct pool_claim *claim)
+{
+    const struct client_share share = claim->share;
+    const uint64_t used = (uint64_t)atomic_load(&pool->reserve_used[RESERVE_MINOR]) + claim->weight;
+    /* The more a client holds, the more of the reserve it must leave to the others. */
+    if (shares_is_minor(&pool->shares, share.slot, claim->weight) &&
+        used + shares_held(&pool->shares, share.slot) <= SHARE_RESERVE_COST) {
+        return RESERVE_MINOR;
+    }
+    /* The small delegates of a large group can be many, so they leave half of the reserve. */
+    const uint16_t delegate = (uint16_t)(share.delegate - 1);
+    if (share.delegate != 0 && shares_is_minor(&pool->delegates, delegate, claim->weight) &&
+        used + shares_held(&pool->delegates, delegate) <= SHARE_RESERVE_COST / 2) {
+        return RESERVE_MINOR;
+    }
+    /* An administrator's own flood of batches leaves room for its single commands. */
+    const uint64_t urgent =
+        (uint64_t)atomic_load(&pool->reserve_used[RESERVE_URGENT]) + claim->weight;
+    return share.urgent && urgent <= SHARE_RESERVE_COST / (claim->weight > 1 ? 4 : 1)
+               ? RESERVE_URGENT
+               : RESERVE_NONE;
+}
+
 bool admission_spares(struct admission *admission, struct pool_claim *claim)
 {
-    struct pool *pool = &admission->pools[claim->pool];
     if (is_paused(admission) || (claim->pool == POOL_WRITES && atomic_load(&admission->unagreed))) {
         return false;
     }
-    const uint64_t used = (uint64_t)atomic_load(&pool->reserve_used) + claim->weight;
-    const uint16_t slot = claim->share.slot;
-    /* The more a client holds, the more of the reserve it must leave to the others. */
-    claim->in_reserve = claim->share.urgent
-                            ? used <= 2 * (uint64_t)SHARE_RESERVE_COST
-                            : shares_is_minor(&pool->shares, slot, claim->weight) &&
-                                  used + shares_held(&pool->shares, slot) <= SHARE_RESERVE_COST;
-    return claim->in_reserve;
+    claim->reserve = reserve_find(&admission->pools[claim->pool], claim);
+    return claim->reserve != RESERVE_NONE;
 }
 
 void admission_take(struct admission *admission, const struct pool_claim *claim)
 {
     struct pool *pool = &admission->pools[claim->pool];
     shares_take(&pool->shares, claim->share.slot, claim->weight);
-    if (claim->in_reserve) {
-        atomic_fetch_add(&pool->reserve_used, claim->weight);
+    if (claim->share.delegate != 0) {
+        shares_take(&pool->delegates, (uint16_t)(claim->share.delegate - 1), claim->weight);
+    }
+    if (claim->reserve != RESERVE_NONE) {
+        atomic_fetch_add(&pool->reserve_used[claim->reserve], claim->weight);
     }
 }
 
@@ -56,8 +75,11 @@ void admission_give_back(struct admission *admission, const struct pool_claim *c
 {
     struct pool *pool = &admission->pools[claim->pool];
     shares_give_back(&pool->shares, claim->share.slot, claim->weight);
-    if (claim->in_reserve) {
-        atomic_fetch_sub(&pool->reserve_used, claim->weight);
+    if (claim->share.delegate != 0) {
+        shares_give_back(&pool->delegates, (uint16_t)(claim->share.delegate - 1), claim->weight);
+    }
+    if (claim->reserve != RESERVE_NONE) {
+        atomic_fetch_sub(&pool->reserve_used[claim->reserve], claim->weight);
     }
 }
 

@@ -12,10 +12,13 @@
 /* Each enum read_mode has a pool, and writes have one. */
 enum { READ_MODES = READ_STALE + 1, POOL_WRITES = READ_MODES, POOLS };
 
+/* Minor clients and urgent requests have separate reserves, so that neither uses up the other's. */
+enum reserve { RESERVE_NONE, RESERVE_MINOR, RESERVE_URGENT, RESERVES };
+
 /* The weight of the requests in flight, by client. */
 struct pool {
-    struct shares shares;
-    _Atomic uint32_t reserve_used;
+    struct shares shares, delegates;
+    _Atomic uint32_t reserve_used[RESERVES];
 };
 
 /* One request's part of a pool. */
@@ -23,7 +26,7 @@ struct pool_claim {
     uint32_t pool;
     uint32_t weight;
     struct client_share share;
-    bool in_reserve;
+    enum reserve reserve;
 };
 
 struct admission {
@@ -67,8 +70,8 @@ bool admission_reads(const struct admission *admission, enum read_mode mode);
 struct pool_claim admission_claim(uint32_t pool, struct client_share share, uint32_t cost,
                                   size_t bytes);
 /*
- * For a request that found no room. True, and the claim is marked: admit it from the reserve,
- * because it is urgent or another client holds far more.
+ * For a request that found no room. True, and the claim is marked: admit it from a reserve, because
+ * another client or delegate holds far more, or because it is urgent.
  */
 bool admission_spares(struct admission *admission, struct pool_claim *claim);
 void admission_take(struct admission *admission, const struct pool_claim *claim);

@@ -211,7 +211,8 @@ static void share_send(struct node *node, struct peer_state *peer, const struct 
 {
     struct client_share *sent = &node->forward->share_sent[peer - node->peers];
     const struct client_share share = job->claim.share;
-    if (job->kind != JOB_EXECUTE || (share.slot == sent->slot && share.urgent == sent->urgent)) {
+    if (job->kind != JOB_EXECUTE || (share.slot == sent->slot && share.delegate == sent->delegate &&
+                                     share.urgent == sent->urgent)) {
         return;
     }
     const struct link_item item = {.kind = LINK_SHARE, .share = share};
@@ -389,6 +390,7 @@ void forward_on_share(struct node *node, uint32_t peer, const struct link_item *
         const uint32_t place = (uint32_t)(node_peer(node, peer) - node->peers) + 1;
         share.slot = share_slot_of_connection(share.slot + place * (CONNECTION_SHARES / NODES_MAX));
     }
+    share.delegate = share.delegate <= USER_SHARES ? share.delegate : 0;
     *share_heard(node, peer) = share;
 }
 

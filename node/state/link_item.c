@@ -342,6 +342,7 @@ static void body_write(struct buffer *out, const struct link_item *item)
     case LINK_SHARE:
         write_u16(out, item->share.slot);
         write_u8(out, item->share.urgent ? 1 : 0);
+        write_u16(out, item->share.delegate);
         break;
     case LINK_ANSWER:
         answer_write(out, item);
@@ -422,6 +423,7 @@ static void body_read(struct reader *reader, struct link_item *item)
     case LINK_SHARE:
         item->share.slot = read_u16(reader);
         item->share.urgent = read_u8(reader) == 1;
+        item->share.delegate = reader_left(reader) > 0 ? read_u16(reader) : 0;
         break;
     case LINK_ANSWER:
         answer_read(reader, item);

@@ -178,6 +178,11 @@ func (s ClusterService) Add(ctx context.Context, params ClusterAddParams) (*Clus
 	return invoke[ClusterAddResult](ctx, s.client, "cluster.add", params)
 }
 
+// Clients calls cluster.clients. Returns the busiest clients of the responding node.
+func (s ClusterService) Clients(ctx context.Context) (*ClusterClientsResult, error) {
+	return invoke[ClusterClientsResult](ctx, s.client, "cluster.clients", nil)
+}
+
 // Clock calls cluster.clock. Returns ledger time and each node's clock offset.
 func (s ClusterService) Clock(ctx context.Context, params ClusterClockParams) (*ClusterClockResult, error) {
 	return invoke[ClusterClockResult](ctx, s.client, "cluster.clock", params)

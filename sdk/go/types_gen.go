@@ -174,8 +174,6 @@ const (
 	CodePeriodClosed ErrorCode = "period_closed"
 	// CodeTooFarAhead: effective_at is further in the future than the ledger allows: check the date
 	CodeTooFarAhead ErrorCode = "too_far_ahead"
-	// CodeAccountExpired: the account has expired: it can neither send nor receive new payments
-	CodeAccountExpired ErrorCode = "account_expired"
 	// CodeOverloaded: too many requests in flight; retry later
 	CodeOverloaded ErrorCode = "overloaded"
 	// CodeNoLeader: no leader is known; retry later
@@ -197,6 +195,8 @@ const (
 	CodeNotNow ErrorCode = "not_now"
 	// CodeNotSupportedYet: this requires a higher feature level: see `payledger cluster upgrade`
 	CodeNotSupportedYet ErrorCode = "not_supported_yet"
+	// CodeAccountExpired: the account has expired: it can neither send nor receive new payments
+	CodeAccountExpired ErrorCode = "account_expired"
 )
 
 // EventType is one of the constants below, or a value of a newer server.
@@ -281,10 +281,10 @@ const (
 
 var reads = map[string]bool{
 	"account.get": true, "account.list": true, "account.statement": true, "account.sum": true,
-	"cluster.status": true, "currency.list": true, "event.list": true, "ledger.digest": true,
-	"ledger.info": true, "ledger.totals": true, "mandate.list": true, "payment.get": true,
-	"payment.list": true, "payment.simulate": true, "period.get": true, "rpc.discover": true,
-	"rule.list": true, "user.list": true,
+	"cluster.clients": true, "cluster.status": true, "currency.list": true, "event.list": true,
+	"ledger.digest": true, "ledger.info": true, "ledger.totals": true, "mandate.list": true,
+	"payment.get": true, "payment.list": true, "payment.simulate": true, "period.get": true,
+	"rpc.discover": true, "rule.list": true, "user.list": true,
 }
 
 var eventTypes = map[EventType]bool{
@@ -740,6 +740,18 @@ type NewestBackup struct {
 	AgeSeconds int64 `json:"age_seconds"`
 }
 
+// BackupCheck is the result of a check of a backup.
+type BackupCheck struct {
+	// Node: the node whose backup was checked
+	Node int64 `json:"node"`
+	// Passed: the check exited with status 0
+	Passed bool `json:"passed"`
+	// Time: when it ended
+	Time time.Time `json:"time"`
+	// AgeSeconds: the time since then
+	AgeSeconds int64 `json:"age_seconds"`
+}
+
 // NodeStatus is the state of one node of the cluster.
 type NodeStatus struct {
 	// ID: number of the node
@@ -782,6 +794,26 @@ type NodeStatus struct {
 	Started *time.Time `json:"started"`
 	// Counters: its counters
 	Counters map[string]int64 `json:"counters"`
+}
+
+// BusyClient is what one client uses of a node.
+type BusyClient struct {
+	// User: id of the user; omitted for the connections without an API key
+	User string `json:"user,omitempty"`
+	// Delegates: true: the row adds up the user's delegated users, without the user itself
+	Delegates bool `json:"delegates"`
+	// Address: where one of its connections comes from
+	Address string `json:"address,omitempty"`
+	// Connections: its open connections
+	Connections int64 `json:"connections"`
+	// Subscriptions: its subscriptions, event streams and calls that wait for events
+	Subscriptions int64 `json:"subscriptions"`
+	// RequestsPerSecond: the average of the last 5 seconds, rounded up; a batch counts once
+	RequestsPerSecond int64 `json:"requests_per_second"`
+	// Rejections: requests, connections and subscriptions that it lost to a limit in the last 5 seconds
+	Rejections int64 `json:"rejections"`
+	// MemoryBytes: memory held by its requests and unread responses
+	MemoryBytes int64 `json:"memory_bytes"`
 }
 
 // NodeClock is the state of a node's clock.
@@ -2425,6 +2457,8 @@ type ClusterStatusResult struct {
 	Counters map[string]int64 `json:"counters"`
 	// Backup: the newest complete backup, if one is recorded: node, seq, time, age_seconds
 	Backup *NewestBackup `json:"backup,omitempty"`
+	// BackupCheck: a failed check of a backup, or else the newest check: node, passed, time, age_seconds
+	BackupCheck *BackupCheck `json:"backup_check,omitempty"`
 }
 
 // ClusterClockResult is the result of cluster.clock. Returns ledger time and each node's clock offset.
@@ -2439,6 +2473,15 @@ type ClusterClockResult struct {
 	RefusedMS int64 `json:"refused_ms"`
 	// Nodes: per node: id, reachable, offset_ms (its clock minus ledger time)
 	Nodes []NodeClock `json:"nodes"`
+}
+
+// ClusterClientsResult is the result of cluster.clients. Returns the busiest clients of the responding
+// node.
+type ClusterClientsResult struct {
+	// Node: the responding node
+	Node int64 `json:"node"`
+	// Clients: at most 20 clients, the busiest first
+	Clients []BusyClient `json:"clients"`
 }
 
 // ClusterAddResult is the result of cluster.add. Adds running nodes that were prepared with payledgerd

@@ -129,6 +129,8 @@ async def each_key_is_shown_what_it_may_see(run):
                 await show.go("#totals", "Your API key may not see this")
             else:
                 await show.go("#overview", "secret", "balanced", "Replication lag")
+                await show.go("#cluster", "Busiest clients")
+                await show.sees("needs the role" if user == "audit" else user, within="clients")
             await show.go("#account/carol", "+10.00 EUR")
             await show("document.getElementById('logout').click()")
             assert await show("sessionStorage.length") == 0

@@ -124,7 +124,8 @@ QUESTIONS = {
     "cluster.lead": [{"node": 1}],
     **{method: [{}] for method in (
         "currency.list", "user.list", "ledger.totals", "ledger.info", "ledger.digest",
-        "cluster.status", "cluster.clock", "cluster.upgrade", "rpc.discover")},
+        "cluster.status", "cluster.clock", "cluster.clients", "cluster.upgrade",
+        "rpc.discover")},
 }
 
 

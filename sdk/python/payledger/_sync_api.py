@@ -265,6 +265,19 @@ class ClusterMethods:
         result = self._client._call("cluster.add", fields, timeout)
         return result
 
+    def clients(
+        self, *,
+        timeout: float | None = None,
+    ) -> t.ClusterClientsResult:
+        """Returns the busiest clients of the responding node.
+        """
+        fields = present(
+            [],
+            {})
+        result: t.ClusterClientsResult
+        result = self._client._call("cluster.clients", fields, timeout)
+        return result
+
     def clock(
         self, *,
         set: bool | None = None,

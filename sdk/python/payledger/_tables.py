@@ -8,10 +8,10 @@ AMOUNT_NAMES = frozenset([
     'needed', 'opening', 'overdraft', 'posted', 'raised', 'refunded', 'total'
 ])
 READS = frozenset([
-    'account.get', 'account.list', 'account.statement', 'account.sum', 'cluster.status',
-    'currency.list', 'event.list', 'ledger.digest', 'ledger.info', 'ledger.totals', 'mandate.list',
-    'payment.get', 'payment.list', 'payment.simulate', 'period.get', 'rpc.discover', 'rule.list',
-    'user.list'
+    'account.get', 'account.list', 'account.statement', 'account.sum', 'cluster.clients',
+    'cluster.status', 'currency.list', 'event.list', 'ledger.digest', 'ledger.info',
+    'ledger.totals', 'mandate.list', 'payment.get', 'payment.list', 'payment.simulate',
+    'period.get', 'rpc.discover', 'rule.list', 'user.list'
 ])
 NULL_EFFECTS = {
     "payment.create": {

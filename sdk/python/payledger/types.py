@@ -29,9 +29,9 @@ ErrorCode = Literal[
     "reference_conflict", "payment_expired", "overflow", "insufficient_funds", "batch_aborted",
     "payment_not_found", "original_differs", "hold_ended", "exceeds_original", "account_frozen",
     "account_closed", "limit_exceeded", "approval_needed", "not_approved", "condition_failed",
-    "period_closed", "too_far_ahead", "account_expired", "overloaded", "no_leader",
-    "leadership_lost", "storage_full", "shutting_down", "read_timeout", "unknown", "internal",
-    "not_now", "not_supported_yet"]
+    "period_closed", "too_far_ahead", "overloaded", "no_leader", "leadership_lost", "storage_full",
+    "shutting_down", "read_timeout", "unknown", "internal", "not_now", "not_supported_yet",
+    "account_expired"]
 
 
 class _Leg(TypedDict):
@@ -310,6 +310,17 @@ class NewestBackup(TypedDict):
     age_seconds: int
 
 
+class BackupCheck(TypedDict):
+    #: the node whose backup was checked
+    node: int
+    #: the check exited with status 0
+    passed: bool
+    #: when it ended
+    time: str
+    #: the time since then
+    age_seconds: int
+
+
 class NodeStatus(TypedDict):
     #: number of the node
     id: int
@@ -351,6 +362,28 @@ class NodeStatus(TypedDict):
     started: str | None
     #: its counters
     counters: Dict[str, int]
+
+
+class _BusyClient(TypedDict):
+    #: true: the row adds up the user's delegated users, without the user itself
+    delegates: bool
+    #: its open connections
+    connections: int
+    #: its subscriptions, event streams and calls that wait for events
+    subscriptions: int
+    #: the average of the last 5 seconds, rounded up; a batch counts once
+    requests_per_second: int
+    #: requests, connections and subscriptions that it lost to a limit in the last 5 seconds
+    rejections: int
+    #: memory held by its requests and unread responses
+    memory_bytes: int
+
+
+class BusyClient(_BusyClient, total=False):
+    #: id of the user; omitted for the connections without an API key
+    user: str
+    #: where one of its connections comes from
+    address: str
 
 
 class NodeClock(TypedDict):
@@ -2552,6 +2585,8 @@ class _ClusterStatusResult(TypedDict):
 class ClusterStatusResult(_ClusterStatusResult, total=False):
     #: the newest complete backup, if one is recorded: node, seq, time, age_seconds
     backup: NewestBackup
+    #: a failed check of a backup, or else the newest check: node, passed, time, age_seconds
+    backup_check: BackupCheck
 
 
 class ClusterClockResult(TypedDict):
@@ -2565,6 +2600,13 @@ class ClusterClockResult(TypedDict):
     refused_ms: int
     #: per node: id, reachable, offset_ms (its clock minus ledger time)
     nodes: List[NodeClock]
+
+
+class ClusterClientsResult(TypedDict):
+    #: the responding node
+    node: int
+    #: at most 20 clients, the busiest first
+    clients: List[BusyClient]
 
 
 class ClusterAddResult(TypedDict):

@@ -134,6 +134,10 @@ export abstract class Api {
     add: (params: t.ClusterAddParams, options?: CallOptions):
     Promise<t.ClusterAddResult> =>
       this.call('cluster.add', params, options) as Promise<t.ClusterAddResult>,
+    /** Returns the busiest clients of the responding node. */
+    clients: (params?: Record<string, never>, options?: CallOptions):
+    Promise<t.ClusterClientsResult> =>
+      this.call('cluster.clients', params, options) as Promise<t.ClusterClientsResult>,
     /** Returns ledger time and each node's clock offset. */
     clock: (params?: t.ClusterClockParams, options?: CallOptions):
     Promise<t.ClusterClockResult> =>

@@ -8,10 +8,10 @@ export const AMOUNT_NAMES = new Set([
   'opening', 'overdraft', 'posted', 'raised', 'refunded', 'total'
 ])
 export const READS = new Set([
-  'account.get', 'account.list', 'account.statement', 'account.sum', 'cluster.status',
-  'currency.list', 'event.list', 'ledger.digest', 'ledger.info', 'ledger.totals', 'mandate.list',
-  'payment.get', 'payment.list', 'payment.simulate', 'period.get', 'rpc.discover', 'rule.list',
-  'user.list'
+  'account.get', 'account.list', 'account.statement', 'account.sum', 'cluster.clients',
+  'cluster.status', 'currency.list', 'event.list', 'ledger.digest', 'ledger.info', 'ledger.totals',
+  'mandate.list', 'payment.get', 'payment.list', 'payment.simulate', 'period.get', 'rpc.discover',
+  'rule.list', 'user.list'
 ])
 export const NULL_EFFECTS: Record<string, Record<string, string> | undefined> = {
   'payment.create': {

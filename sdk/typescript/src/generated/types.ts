@@ -18,9 +18,9 @@ export type ErrorCode = 'malformed_json' | 'duplicate_key' | 'nesting_too_deep' 
   'currency_mismatch' | 'same_account' | 'reference_conflict' | 'payment_expired' | 'overflow' |
   'insufficient_funds' | 'batch_aborted' | 'payment_not_found' | 'original_differs' | 'hold_ended' |
   'exceeds_original' | 'account_frozen' | 'account_closed' | 'limit_exceeded' | 'approval_needed' |
-  'not_approved' | 'condition_failed' | 'period_closed' | 'too_far_ahead' | 'account_expired' |
-  'overloaded' | 'no_leader' | 'leadership_lost' | 'storage_full' | 'shutting_down' | 'read_timeout'
-  | 'unknown' | 'internal' | 'not_now' | 'not_supported_yet'
+  'not_approved' | 'condition_failed' | 'period_closed' | 'too_far_ahead' | 'overloaded' |
+  'no_leader' | 'leadership_lost' | 'storage_full' | 'shutting_down' | 'read_timeout' | 'unknown' |
+  'internal' | 'not_now' | 'not_supported_yet' | 'account_expired'
 
 export interface Leg {
   /** account to debit */
@@ -276,6 +276,17 @@ export interface NewestBackup {
   age_seconds: number
 }
 
+export interface BackupCheck {
+  /** the node whose backup was checked */
+  node: number
+  /** the check exited with status 0 */
+  passed: boolean
+  /** when it ended */
+  time: string
+  /** the time since then */
+  age_seconds: number
+}
+
 export interface NodeStatus {
   /** number of the node */
   id: number
@@ -317,6 +328,25 @@ export interface NodeStatus {
   started: string | null
   /** its counters */
   counters: Record<string, number>
+}
+
+export interface BusyClient {
+  /** id of the user; omitted for the connections without an API key */
+  user?: string
+  /** true: the row adds up the user's delegated users, without the user itself */
+  delegates: boolean
+  /** where one of its connections comes from */
+  address?: string
+  /** its open connections */
+  connections: number
+  /** its subscriptions, event streams and calls that wait for events */
+  subscriptions: number
+  /** the average of the last 5 seconds, rounded up; a batch counts once */
+  requests_per_second: number
+  /** requests, connections and subscriptions that it lost to a limit in the last 5 seconds */
+  rejections: number
+  /** memory held by its requests and unread responses */
+  memory_bytes: number
 }
 
 export interface NodeClock {
@@ -2354,6 +2384,8 @@ export interface ClusterStatusResult {
   counters: Record<string, number>
   /** the newest complete backup, if one is recorded: node, seq, time, age_seconds */
   backup?: NewestBackup
+  /** a failed check of a backup, or else the newest check: node, passed, time, age_seconds */
+  backup_check?: BackupCheck
 }
 
 export interface ClusterClockResult {
@@ -2367,6 +2399,13 @@ export interface ClusterClockResult {
   refused_ms: number
   /** per node: id, reachable, offset_ms (its clock minus ledger time) */
   nodes: NodeClock[]
+}
+
+export interface ClusterClientsResult {
+  /** the responding node */
+  node: number
+  /** at most 20 clients, the busiest first */
+  clients: BusyClient[]
 }
 
 export interface ClusterAddResult {

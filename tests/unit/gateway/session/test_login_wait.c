@@ -92,10 +92,10 @@ static void test_another_login_keeps_no_earlier_read_alive(void **state)
     atomic_store(&rig->node.hold, 0);
     check_reply(&peer, "\"key_unknown\"");
 
-    /* A payer gets no more places by making users. */
+    /* A payer gets no more places by making more users: they all count as one. */
     atomic_store(&principal_seen, 0);
     ask(&peer, PAYMENT, "\"id\":2,\"result\"");
-    assert_int_equal(atomic_load(&principal_seen), 1);
+    assert_int_equal(atomic_load(&principal_seen), share_slot_of_delegates(1));
     peer_close(&peer);
     rig_close(rig);
 }

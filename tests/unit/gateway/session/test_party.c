@@ -1,4 +1,5 @@
 /* When something runs short on a worker, the client that holds most of it gives way. */
+#include "gateway/session/session.h"
 #include "tests/support/check.h"
 #include "tests/support/gateway_rig.h"
 #include "tests/support/live_ledger.h"
@@ -10,7 +11,8 @@
 #define REQUEST(method) "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"" method "\"}"
 
 enum { REPLY_MS = 30000, PEERS_MAX = 32, LISTS = 200 };
-enum who { NOBODY, HOG, DELEGATE, OTHER, ADMIN, USERS }; /* HOG is the parent of DELEGATE */
+/* HOG is the parent of DELEGATE and SIBLING. */
+enum who { NOBODY, HOG, DELEGATE, SIBLING, OTHER, ADMIN, USERS };
 
 static struct rig *rig;
 static struct peer peers[PEERS_MAX];
@@ -26,11 +28,12 @@ static enum status login_find(void *data, const struct digest *fingerprint, stru
         const struct digest known = digest_of(key, strlen(key));
         if (digest_equal(&known, fingerprint)) {
             /* The ledger has no users, and lets only those of a node's configuration read. */
-            *login = (struct login){.sender = {.user = USER_LOCAL + who},
-                                    .role = who == ADMIN ? ROLE_ADMIN : ROLE_READ,
-                                    .user = {.maker = who == DELEGATE ? USER_LOCAL + HOG : 0},
-                                    .until_ns = INT64_MAX,
-                                    .id = "app"};
+            *login = (struct login){
+                .sender = {.user = USER_LOCAL + who},
+                .role = who == ADMIN ? ROLE_ADMIN : ROLE_READ,
+                .user = {.maker = who == DELEGATE || who == SIBLING ? USER_LOCAL + HOG : 0},
+                .until_ns = INT64_MAX,
+                .id = "app"};
             return STATUS_OK;
         }
     }
@@ -116,7 +119,7 @@ static void connections_are_taken_from_the_user_with_most(void **state)
     for (uint32_t i = 0; i < 4; i++) {
         enter(HOG);
     }
-    assert_false(peer_reply(knock(DELEGATE), REPLY_MS));
+    assert_false(peer_reply(knock(HOG), REPLY_MS));
     for (uint32_t i = 0; i < 2; i++) {
         enter(OTHER);
         assert_int_equal(peer_close_code(&peers[i], REPLY_MS), WEBSOCKET_TRY_LATER);
@@ -125,6 +128,86 @@ static void connections_are_taken_from_the_user_with_most(void **state)
     assert_false(peer_reply(knock(OTHER), REPLY_MS)); /* both have two now */
     for (uint32_t i = 0; i < 5; i++) {
         enter(ADMIN);
+    }
+}
+
+static void a_delegate_gives_way_to_its_parent_and_siblings(void **state)
+{
+    (void)state;
+    rig->options.sessions_max = 6;
+    rig->node.closed = true;
+    rig_start(rig);
+    for (uint32_t i = 0; i < 6; i++) {
+        enter(DELEGATE);
+    }
+    enter(HOG);
+    assert_int_equal(peer_close_code(&peers[0], REPLY_MS), WEBSOCKET_TRY_LATER);
+    enter(SIBLING);
+    assert_int_equal(peer_close_code(&peers[1], REPLY_MS), WEBSOCKET_TRY_LATER);
+    assert_int_equal(blamed[SHORTAGE_CONNECTIONS], DELEGATE);
+}
+
+static void a_delegate_takes_a_feed_from_a_sibling(void **state)
+{
+    (void)state;
+    rig->feeds_max = 4;
+    rig_start(rig);
+    struct peer *delegate = enter(DELEGATE);
+    for (uint32_t i = 0; i < 4; i++) {
+        ask(delegate, REQUEST("event.subscribe"), "\"result\"");
+    }
+    ask(enter(SIBLING), REQUEST("event.subscribe"), "\"result\"");
+    expect(delegate, "\"code\":\"overloaded\"}");
+    assert_int_equal(blamed[SHORTAGE_FEEDS], DELEGATE);
+}
+
+enum { UPLOAD_BYTES = 200 * 1024 };
+
+/* Sends a request over HTTP, all but its last byte. */
+static struct peer *upload_begin(enum who who)
+{
+    static char text[UPLOAD_BYTES + 512];
+    struct peer *peer = &peers[peers_count++];
+    peer_open(peer, rig->port, NULL);
+    const int size = snprintf(
+        text, sizeof text,
+        "POST /v1 HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n"
+        "Content-Type: application/json\r\nAuthorization: Bearer " KEY_FORMAT "\r\n\r\n%-*s",
+        UPLOAD_BYTES, (char)('A' + who), UPLOAD_BYTES - 1, REQUEST("ledger.totals"));
+    peer_send(peer, text, (size_t)size);
+    return peer;
+}
+
+static void slow_uploads_outlast_those_of_the_largest_holder(void **state)
+{
+    (void)state;
+    rig->input_bytes_max = UINT64_C(10) * UPLOAD_BYTES;
+    rig_start(rig);
+    struct peer *slow[] = {upload_begin(OTHER), upload_begin(HOG), upload_begin(SIBLING)};
+    struct peer *first = upload_begin(DELEGATE);
+    for (uint32_t i = 0; i < 12; i++) {
+        ask(enter(OTHER), REQUEST("ledger.totals"), "\"result\""); /* the worker has caught up */
+        upload_begin(DELEGATE);
+    }
+    assert_int_equal(peer_response(first, false), 503);
+    assert_int_equal(blamed[SHORTAGE_INPUT], DELEGATE);
+    for (size_t i = 0; i < ARRAY_COUNT(slow); i++) {
+        assert_int_equal(peer_request(slow[i], " "), 200);
+    }
+}
+
+static void a_request_in_flight_holds_no_body(void **state)
+{
+    (void)state;
+    rig->input_bytes_max = UINT64_C(2) * UPLOAD_BYTES;
+    rig_start(rig);
+    atomic_store(&rig->node.hold, 4);
+    for (uint32_t i = 1; i <= 4; i++) {
+        peer_send_text(upload_begin(HOG), " ");
+        wait_for_count(&rig->node.submitted, i);
+    }
+    for (uint32_t i = 0; i < 4; i++) {
+        assert_int_equal(peer_response(&peers[i], false), 200);
     }
 }
 
@@ -151,7 +234,7 @@ static void feeds_are_taken_from_the_user_with_most(void **state)
     for (uint32_t i = 0; i < 3; i++) {
         ask(hog, REQUEST("event.subscribe"), "\"result\"");
     }
-    ask(enter(DELEGATE), REQUEST("event.subscribe"), "too_many_subscriptions");
+    ask(enter(HOG), REQUEST("event.subscribe"), "too_many_subscriptions");
     struct peer *other = enter(NOBODY);
     ask(other, REQUEST("event.subscribe"), "\"result\"");
     expect(hog, "\"id\":2,\"result\":{\"events\":[]");
@@ -172,6 +255,19 @@ static uint64_t slow_scans_ns(void *data)
 
 static _Atomic uint32_t lists_before; /* rendered while the other user waited */
 
+static bool sibling_waits(const struct worker_party *party)
+{
+    LIST_FOREACH(node, &party->sessions)
+    {
+        const struct session *session = CONTAINER_OF(node, struct session, member.node);
+        if (session->login.who.sender.user == USER_LOCAL + SIBLING &&
+            !list_empty(&session->scanning)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The worker calls this once for each list that it renders. */
 static struct access access_watch(void *data)
 {
@@ -179,16 +275,17 @@ static struct access access_watch(void *data)
     LIST_FOREACH(node, &rig->worker.parties.users)
     {
         const struct worker_party *party = CONTAINER_OF(node, struct worker_party, node);
-        if (party->user == USER_LOCAL + OTHER && !list_empty(&party->waiting)) {
+        if ((party->user == USER_LOCAL + OTHER && !list_empty(&party->waiting)) ||
+            sibling_waits(party)) {
             atomic_fetch_add(&lists_before, 1);
         }
     }
     return (struct access){.closed = false};
 }
 
-static void a_list_does_not_wait_for_all_lists_of_another_user(void **state)
+static void a_list_overtakes(enum who hog, enum who innocent)
 {
-    (void)state;
+    atomic_store(&lists_before, 0);
     enum { CONNECTIONS = 20 };
     static struct clock clock = {.monotonic_ns = slow_scans_ns};
     clock.wall_ns = clock_system()->wall_ns;
@@ -197,9 +294,9 @@ static void a_list_does_not_wait_for_all_lists_of_another_user(void **state)
     rig->times.sweep_ms = UINT32_MAX;
     rig_start(rig);
     for (uint32_t i = 0; i < CONNECTIONS; i++) {
-        enter(HOG);
+        enter(hog);
     }
-    struct peer *other = enter(OTHER);
+    struct peer *other = enter(innocent);
     atomic_store(&rig->node.hold, LISTS + 1);
     for (uint32_t i = 0; i < LISTS; i++) {
         peer_message(&peers[i % CONNECTIONS], REQUEST("account.list"));
@@ -210,6 +307,18 @@ static void a_list_does_not_wait_for_all_lists_of_another_user(void **state)
     for (uint32_t i = 0; i < LISTS; i++) {
         expect(&peers[i % CONNECTIONS], "\"result\"");
     }
+}
+
+static void a_list_does_not_wait_for_all_lists_of_another_user(void **state)
+{
+    (void)state;
+    a_list_overtakes(HOG, OTHER);
+}
+
+static void a_list_does_not_wait_for_all_lists_of_a_sibling(void **state)
+{
+    (void)state;
+    a_list_overtakes(DELEGATE, SIBLING);
 }
 
 static void a_sum_that_waits_for_its_turn_keeps_its_currency(void **state)
@@ -252,18 +361,33 @@ static void responses_stay_within_their_budget(void **state)
     rig->unsent_bytes_max = UINT64_C(4) << 20;
     rig_start(rig);
     struct peer *hog = enter(HOG);
-    struct peer *delegate = enter(DELEGATE);
+    struct peer *again = enter(HOG);
     struct peer *other = enter(NOBODY);
     atomic_store(&rig->node.hold, UINT32_MAX);
     array_begin(hog);
     ask(hog, REQUEST("ledger.totals"), "overloaded");
-    ask(delegate, REQUEST("ledger.totals"), "overloaded");
+    ask(again, REQUEST("ledger.totals"), "overloaded");
     assert_int_equal(blamed[SHORTAGE_MEMORY], HOG);
     assert_in_range(rig->memory.total, 1, rig->unsent_bytes_max / RESPONSE_UNIT_BYTES);
     ask(other, REQUEST("cluster.status"), "\"result\"");
     array_begin(other); /* this passes the budget */
     assert_true(peer_sees_end(hog, REPLY_MS));
     ask(other, REQUEST("cluster.status"), "\"result\"");
+}
+
+static void a_delegates_responses_do_not_count_against_its_family(void **state)
+{
+    (void)state;
+    rig->unsent_bytes_max = UINT64_C(4) << 20;
+    rig_start(rig);
+    struct peer *delegate = enter(DELEGATE);
+    struct peer *others[] = {enter(HOG), enter(SIBLING)};
+    atomic_store(&rig->node.hold, UINT32_MAX);
+    array_begin(delegate);
+    ask(delegate, REQUEST("ledger.totals"), "overloaded");
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        ask(others[i], REQUEST("cluster.status"), "\"result\"");
+    }
 }
 
 int main(void)
@@ -278,6 +402,16 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_sum_that_waits_for_its_turn_keeps_its_currency, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_delegate_gives_way_to_its_parent_and_siblings, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_delegate_takes_a_feed_from_a_sibling, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(slow_uploads_outlast_those_of_the_largest_holder, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_request_in_flight_holds_no_body, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_list_does_not_wait_for_all_lists_of_a_sibling, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_delegates_responses_do_not_count_against_its_family,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(responses_stay_within_their_budget, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

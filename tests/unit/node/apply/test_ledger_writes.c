@@ -72,7 +72,8 @@ static void another_client_is_admitted_and_overtakes(void **state)
     for (uint64_t index = 1; other->code != CODE_OK; index++) {
         oldest_entry_apply(rig, index);
     }
-    assert_int_equal(atomic_load(&rig->node.admission.pools[POOL_WRITES].reserve_used), 0);
+    assert_int_equal(
+        atomic_load(&rig->node.admission.pools[POOL_WRITES].reserve_used[RESERVE_MINOR]), 0);
     ledger_thread_epoch_end(rig->node.ledger_thread);
     node_rig_step(rig);
     assert_int_equal(last->code, CODE_LEADERSHIP_LOST);
@@ -97,15 +98,42 @@ static void the_reserve_is_bounded_and_keeps_room_for_an_administrator(void **st
     finish(rig);
 }
 
+static void urgent_requests_leave_the_reserve_to_others(void **state)
+{
+    struct node_rig *rig = *state;
+    const struct client_share urgent = {.slot = FLOODER, .urgent = true};
+    flood(rig);
+    while (offer(rig, urgent, LEGS_MAX) != NULL) {
+    }
+    assert_non_null(offer(rig, (struct client_share){.slot = OTHER}, 1));
+    assert_non_null(offer(rig, urgent, 1));
+    finish(rig);
+}
+
+static void a_delegate_is_admitted_beside_a_flooding_sibling(void **state)
+{
+    struct node_rig *rig = *state;
+    const struct client_share flooder = {.slot = FLOODER, .delegate = 1};
+    calls_count = 0;
+    node_rig_lead(rig);
+    while (offer(rig, flooder, BATCH) != NULL) {
+    }
+    rig->now_ns += BACKLOG_MS_MAX * UINT64_C(1000000);
+    assert_null(offer(rig, flooder, 1));
+    assert_non_null(offer(rig, (struct client_share){.slot = FLOODER, .delegate = 2}, 1));
+    finish(rig);
+}
+
 static void a_follower_names_the_client_to_the_leader(void **state)
 {
     struct node_rig *rig = *state;
     struct link_item told;
     struct link_item answer;
-    struct call *forwarded = offer(rig, (struct client_share){.slot = FLOODER}, 1);
+    struct call *forwarded = offer(rig, (struct client_share){.slot = FLOODER, .delegate = 9}, 1);
     node_inbox(&rig->node);
     assert_true(node_rig_sent(rig, 2, &told));
-    assert_true(told.kind == LINK_SHARE && told.share.slot == FLOODER);
+    assert_true(told.kind == LINK_SHARE && told.share.slot == FLOODER && told.share.delegate == 9);
+    told.share.delegate = 0;
     forward_link_down(&rig->node, 2);
     assert_true(node_rig_answered(rig, forwarded));
     node_rig_call_free(forwarded);
@@ -133,6 +161,10 @@ int main(void)
                                         node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(a_follower_names_the_client_to_the_leader, node_rig_set_up,
                                         node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(urgent_requests_leave_the_reserve_to_others,
+                                        node_rig_set_up, node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(a_delegate_is_admitted_beside_a_flooding_sibling,
+                                        node_rig_set_up, node_rig_tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

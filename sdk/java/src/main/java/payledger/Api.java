@@ -29,6 +29,7 @@ import payledger.model.CaptureAmountParams;
 import payledger.model.CaptureParams;
 import payledger.model.ClusterAddParams;
 import payledger.model.ClusterAddResult;
+import payledger.model.ClusterClientsResult;
 import payledger.model.ClusterClockParams;
 import payledger.model.ClusterClockResult;
 import payledger.model.ClusterLeadParams;
@@ -134,9 +135,9 @@ import payledger.model.UserUpdatedEvent;
 /** The methods of the protocol. {@link Client} implements them. */
 public abstract class Api {
   static final Set<String> READS = Set.of("account.get", "account.list", "account.statement",
-      "account.sum", "cluster.status", "currency.list", "event.list", "ledger.digest",
-      "ledger.info", "ledger.totals", "mandate.list", "payment.get", "payment.list",
-      "payment.simulate", "period.get", "rpc.discover", "rule.list", "user.list");
+      "account.sum", "cluster.clients", "cluster.status", "currency.list", "event.list",
+      "ledger.digest", "ledger.info", "ledger.totals", "mandate.list", "payment.get",
+      "payment.list", "payment.simulate", "period.get", "rpc.discover", "rule.list", "user.list");
   static final Map<String, Map<String, String>> NULL_EFFECTS = Map.of(
       "payment.create", Map.of(
           "total", "each leg of a sweep takes up to its amount",
@@ -509,6 +510,16 @@ public abstract class Api {
     /** Like add, without blocking. */
     public CompletableFuture<ClusterAddResult> addAsync(ClusterAddParams params) {
       return invokeAsync("cluster.add", params, ClusterAddResult.class, Mode.PLAIN);
+    }
+
+    /** Returns the busiest clients of the responding node. */
+    public ClusterClientsResult clients() {
+      return invoke("cluster.clients", null, ClusterClientsResult.class, Mode.PLAIN);
+    }
+
+    /** Like clients, without blocking. */
+    public CompletableFuture<ClusterClientsResult> clientsAsync() {
+      return invokeAsync("cluster.clients", null, ClusterClientsResult.class, Mode.PLAIN);
     }
 
     /** Returns ledger time and each node's clock offset. */

@@ -33,6 +33,8 @@ import java.util.Map;
  *     memory_limit_bytes, certificate_ends, started, counters
  * @param counters counters of the responding node
  * @param backup the newest complete backup, if one is recorded: node, seq, time, age_seconds
+ * @param backupCheck a failed check of a backup, or else the newest check: node, passed, time,
+ *     age_seconds
  */
 public record ClusterStatusResult(
     @JsonProperty("cluster") String cluster,
@@ -55,4 +57,16 @@ public record ClusterStatusResult(
     @JsonProperty("errors_last_minute") RecentErrors errorsLastMinute,
     @JsonProperty("nodes") List<NodeStatus> nodes,
     @JsonProperty("counters") Map<String, Long> counters,
-    @JsonProperty("backup") NewestBackup backup) {}
+    @JsonProperty("backup") NewestBackup backup,
+    @JsonProperty("backup_check") BackupCheck backupCheck) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public ClusterStatusResult(String cluster, String clusterId, String version, long level,
+      long levelKnown, long node, Long leader, long term, boolean ready, String reason,
+      String summary, boolean paymentsAccepted, long members, long up, long spare, boolean closed,
+      List<Problem> problems, RecentErrors errorsLastMinute, List<NodeStatus> nodes, Map<String,
+      Long> counters, NewestBackup backup) {
+    this(cluster, clusterId, version, level, levelKnown, node, leader, term, ready, reason, summary,
+        paymentsAccepted, members, up, spare, closed, problems, errorsLastMinute, nodes, counters,
+        backup, null);
+  }
+}

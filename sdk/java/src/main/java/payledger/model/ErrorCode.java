@@ -59,7 +59,6 @@ public final class ErrorCode {
   public static final String CONDITION_FAILED = "condition_failed";
   public static final String PERIOD_CLOSED = "period_closed";
   public static final String TOO_FAR_AHEAD = "too_far_ahead";
-  public static final String ACCOUNT_EXPIRED = "account_expired";
   public static final String OVERLOADED = "overloaded";
   public static final String NO_LEADER = "no_leader";
   public static final String LEADERSHIP_LOST = "leadership_lost";
@@ -70,6 +69,7 @@ public final class ErrorCode {
   public static final String INTERNAL = "internal";
   public static final String NOT_NOW = "not_now";
   public static final String NOT_SUPPORTED_YET = "not_supported_yet";
+  public static final String ACCOUNT_EXPIRED = "account_expired";
 
   private ErrorCode() {}
 }
