@@ -35,6 +35,9 @@ install_files(man/man8 ${top}/scripts/packaging/payledgerd.8
     ${top}/scripts/packaging/payledger-upgrade.8)
 install_files(payledger ${top}/monitoring/alerts.yml ${top}/scripts/packaging/payledger.service)
 install_files(payledger ${top}/monitoring/grafana.json)
+foreach(unit backup.service backup.timer backup-check.service backup-check.timer)
+    install_files(payledger ${top}/scripts/packaging/payledger-${unit})
+endforeach()
 # Only the templates, because an operator may have created keys or backups beside them.
 file(GLOB manifests ${top}/deploy/kubernetes/*.yaml.in)
 install_files(payledger/deploy ${top}/deploy/compose.yaml ${top}/deploy/compose.conf)

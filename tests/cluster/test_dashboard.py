@@ -8,6 +8,7 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 
+from backups import Backup
 from book import Book, Pulse
 from cluster import free_ports, wait_until
 from harness import TREE, case, require_program
@@ -44,6 +45,15 @@ def only(wanted):
     return lambda rows: [value for _, value in rows] == [wanted]
 
 
+@case(10)
+async def a_figure_with_a_legend_shows_its_name(_run):
+    """Grafana leaves the name out if a stat panel has one value, unless textMode asks for it."""
+    named = [panel for panel in DASHBOARD["panels"]
+             if panel["type"] == "stat" and "legendFormat" in panel["targets"][0]]
+    assert "Problems" in [panel["title"] for panel in named]
+    assert all(panel["options"]["textMode"] == "value_and_name" for panel in named)
+
+
 @case(90, slow=True)
 async def every_query_has_data(run):
     program = require_program("prometheus", "prometheus")
@@ -63,7 +73,13 @@ async def every_query_has_data(run):
     try:
         async with Pulse(cluster, leader, book.bank, await book.customer(client), 0.05):
             await shows(port, {"Payments accepted": only(1), "Spare nodes": only(1),
-                               "Problems": only(0), "Books balanced": only(0)})
+                               "Problems": only(0), "Books balanced": only(0),
+                               "Backup check": only(0)})
+            backup = Backup(cluster)
+            await asyncio.to_thread(backup.add, leader)
+            assert (await asyncio.to_thread(backup.check)).returncode == 0
+            await shows(port, {"Backup check": only(1), "Problems": lambda rows: any(
+                metric["code"] == "backup_same_disk" for metric, _ in rows)})
             cluster.kill(follower)
             await shows(port, {"Spare nodes": only(0), "Problems": lambda rows: any(
                 metric == {"code": "node_silent", "about": str(follower)} for metric, _ in rows)})

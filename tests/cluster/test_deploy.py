@@ -105,7 +105,7 @@ async def compose_pays_and_replaces_a_volume(run):
 
 def backup_pod(number):
     text = (DEPLOY / "kubernetes/backup.yaml.in").read_text().replace("NUMBER", str(number))
-    cron, = (one for one in yaml.safe_load_all(text) if one["kind"] == "CronJob")
+    cron, _check = (one for one in yaml.safe_load_all(text) if one["kind"] == "CronJob")
     return cron["spec"]["jobTemplate"]["spec"]["template"]["spec"]
 
 

@@ -50,6 +50,22 @@ async def pay(machine, euros_then):
                         f"""grep '"posted":"{euros_then}00"'""")
 
 
+async def use_backup_timers(machine):
+    timers = "payledger-backup.timer payledger-backup-check.timer"
+    machine.sh(f"""systemd-analyze verify --man=no {timers}
+        [ "$(systemctl is-enabled {timers} | uniq)" = disabled ]
+        systemctl start {timers}
+        [ "$(systemctl is-active {timers} | uniq)" = inactive ]
+        install -d -o payledger -g payledger -m 0700 /var/backups/payledger
+        echo DIRECTORY=/var/backups/payledger >/etc/payledger/backup
+        systemctl enable --now {timers}
+        [ "$(systemctl is-active {timers} | uniq)" = active ]
+        systemctl start payledger-backup
+        systemctl start payledger-backup-check""")
+    await machine.until(f"{PAY} status | grep 'last backup check: passed'")
+    machine.sh(f"systemctl stop {timers}")
+
+
 def use_python_library(machine):
     assert "posted" in machine.sh(f"""dpkg -i /mnt/python3-payledger_*-1_all.deb
         {PAY} account open dave EUR
@@ -105,6 +121,7 @@ async def it_is_installed_updated_and_removed_without_loss(run):
             await install(machine)
             await pay(machine, 1)
             use_python_library(machine)
+            await use_backup_timers(machine)
 
             before = machine.unit("MainPID")
             assert "payledger-upgrade" in machine.sh("dpkg -i /mnt/payledger_*-2_*.deb")

@@ -64,6 +64,8 @@ UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME)\b")
 WITHOUT_TEST = {
     "base/text/args.c": "tests/unit/cli/test_args.c",
     "base/crypto/revoked.c": "tests/cluster/test_upkeep.py",
+    "gateway/session/usage.c": "tests/cluster/test_on_call.py",
+    "node/config_watch.c": "tests/cluster/test_on_call.py",
     "consensus/log/leftover.c": "tests/cluster/test_interrupted_log.py",
     "consensus/log/owner.c": "tests/cluster/test_mixed_files.py",
     "consensus/raft/failover.c": "tests/cluster/test_failover.py",
