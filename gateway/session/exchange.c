@@ -481,10 +481,11 @@ static void request_begin(struct exchange *exchange, struct call *call, const st
 static bool refused_at_a_glance(struct session *session, struct text text)
 {
     const struct gateway_backend *backend = &session->worker->options->backend;
-    if (backend->busy == NULL || !backend->busy(backend->data)) {
+    const uint32_t cost = (uint32_t)(text.size / PAYMENT_TEXT_BYTES);
+    const bool is_bulk = cost > ENTRY_COMMANDS_ENOUGH && backend->spares != NULL;
+    if (backend->busy == NULL || (!is_bulk && !backend->busy(backend->data))) {
         return false;
     }
-    const uint32_t cost = (uint32_t)(text.size / PAYMENT_TEXT_BYTES);
     if (backend->spares != NULL && backend->spares(backend->data, login_share(session), cost)) {
         return false;
     }

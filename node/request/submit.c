@@ -100,8 +100,14 @@ bool node_busy(void *data)
 bool node_spares(void *data, struct client_share share, uint32_t cost)
 {
     struct node *node = data;
-    struct pool_claim claim = admission_claim(POOL_WRITES, share, cost, 0);
-    return admission_spares(&node->admission, &claim);
+    /* The cost is estimated from the size, so it can be far above that of a full batch. */
+    struct pool_claim claim =
+        admission_claim(POOL_WRITES, share, cost < BATCH_ITEMS_MAX ? cost : BATCH_ITEMS_MAX, 0);
+    /* Requests in bulk fill their queue before the node is busy for all. */
+    const bool has_room =
+        cost > ENTRY_COMMANDS_ENOUGH && !node_busy(node) &&
+        !ledger_thread_behind(node->ledger_thread, cost, clock_monotonic_ns(node->clock));
+    return has_room || admission_spares(&node->admission, &claim);
 }
 
 bool node_doubted(void *data)

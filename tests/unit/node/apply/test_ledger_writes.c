@@ -110,6 +110,20 @@ static void urgent_requests_leave_the_reserve_to_others(void **state)
     finish(rig);
 }
 
+static void a_full_queue_of_bulk_is_known_before_parsing(void **state)
+{
+    struct node_rig *rig = *state;
+    const struct client_share flooder = {.slot = FLOODER};
+    calls_count = 0;
+    node_rig_lead(rig);
+    assert_true(node_spares(&rig->node, flooder, BATCH_ITEMS_MAX));
+    atomic_store(&rig->node.ledger_thread->queued_bulk, BACKLOG_COMMANDS_MAX);
+    assert_false(node_busy(&rig->node));
+    assert_false(node_spares(&rig->node, flooder, BATCH_ITEMS_MAX));
+    atomic_store(&rig->node.ledger_thread->queued_bulk, 0);
+    finish(rig);
+}
+
 static void a_delegate_is_admitted_beside_a_flooding_sibling(void **state)
 {
     struct node_rig *rig = *state;
@@ -164,6 +178,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(urgent_requests_leave_the_reserve_to_others,
                                         node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(a_delegate_is_admitted_beside_a_flooding_sibling,
+                                        node_rig_set_up, node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(a_full_queue_of_bulk_is_known_before_parsing,
                                         node_rig_set_up, node_rig_tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
