@@ -93,6 +93,7 @@ class Prepaid:
                                     capture=self._id(f"reserve {request}"))
 
     def cancel(self, request: str) -> None:
+        """Ends a request that has cost nothing."""
         self._client.release(id=self._id(f"cancel {request}"),
                              release=self._id(f"reserve {request}"))
 

@@ -117,6 +117,18 @@ async def wide_refunds_keep_their_balances(t):
 
 
 @case(coalescing)
+async def legs_that_the_ledger_fills_in_are_counted(t):
+    proxy, client = await t.behind()
+    hold = call("reserve", t.fields(amount=500, hold_seconds=600))
+    value(await client.one(hold))
+    for calls in ([t.pay(use_expiring=True) for _ in range(100)],
+                  [call("lower", {"id": new_id(), "lower": hold["params"]["id"], "amount": 1})
+                   for _ in range(100)]):
+        assert all(value(one)["balances"] for one in await client.all(calls))
+    assert 1 < max(len(ids_of(one)) for one in proxy.requests) <= 64
+
+
+@case(coalescing)
 async def a_rate_limit_shrinks_the_batches(t):
     _, key = await t.user(rate=1)
     proxy, client = await t.behind(key=key)
