@@ -271,8 +271,11 @@ struct text command_text(const struct command *command, enum field field)
 {
     const struct command_row *row = command_row(command->kind);
     for (uint32_t i = 0; i < row->fields_count; i++) {
-        if (row->fields[i].number == field && !field_in_legs(&row->fields[i])) {
-            return field_text(&row->fields[i], &command->payment);
+        const struct field_spec *spec = &row->fields[i];
+        if (spec->number == field && !field_in_legs(spec)) {
+            /* command_read leaves the value of an omitted field undefined. */
+            const bool given = spec->required || field_given(spec, &command->payment);
+            return given ? field_text(spec, &command->payment) : TEXT("");
         }
     }
     return TEXT("");

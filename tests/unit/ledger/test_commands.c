@@ -280,12 +280,23 @@ static void the_fuzz_corpus_has_every_field(void **state)
     }
 }
 
+static void an_omitted_field_has_no_text(void **state)
+{
+    (void)state;
+    static struct command command = {.kind = COMMAND_RULE_CREATE};
+    command.rule_create.tier = TEXT("left over");
+    assert_int_equal(command_text(&command, FIELD_TIER).size, 0);
+    command.rule_create.has_tier = true;
+    assert_true(text_equal(command_text(&command, FIELD_TIER), TEXT("left over")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_kind_has_all_columns),
         cmocka_unit_test(nothing_is_added_to_level_1),
         cmocka_unit_test(one_number_is_one_name),
+        cmocka_unit_test(an_omitted_field_has_no_text),
         cmocka_unit_test(every_number_is_documented),
         cmocka_unit_test(the_order_of_fields_is_documented),
         cmocka_unit_test(the_codec_keeps_every_field),
