@@ -25,7 +25,7 @@ static struct office office;
 static bool is_office;
 static enum code codes[ITEMS_MAX]; /* of the ledger's last request */
 
-/* Tells the model of the holds and approvals that ran out. They come first in an entry. */
+/* Tells the model of the holds, approvals and credit that ran out. They come first in an entry. */
 static int64_t deadlines_run(const struct ledger_entry *entry)
 {
     static struct command command;
@@ -37,8 +37,9 @@ static int64_t deadlines_run(const struct ledger_entry *entry)
     while (reader_left(&items) > 0 && entry_item_read(&items, &item) == STATUS_OK &&
            item.kind == ENTRY_ITEM_COMMAND) {
         check_ok(command_read(&items, &command, NULL));
-        if (command.kind == COMMAND_PAYMENT && command.payment.kind == KIND_END) {
-            (void)model_end(&world.model, header.time_ns, 0);
+        if (model_is_own(&command)) {
+            (void)model_run_own(is_office ? &office.model : &world.model, &command.payment,
+                                header.term, header.time_ns);
         } else if (command.kind == COMMAND_PAYMENT && command.payment.step == STEP_DEADLINE) {
             (void)office_run(&office, &command, header.time_ns, &recorded);
         }

@@ -4,8 +4,9 @@ file(GLOB simulation_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 find_library(RAFT_STATIC NAMES libraft.a HINTS ${RAFT_LIBDIR} REQUIRED)
 find_library(LMDB_STATIC NAMES liblmdb.a REQUIRED)
 
-set(model_sources found model model_approval model_batch model_dates model_erasure model_extras
-    model_follow model_operator model_real model_rules model_same model_sight model_users office)
+set(model_sources found model model_approval model_batch model_checks model_credit model_dates
+    model_erasure model_extras model_follow model_grants model_operator model_properties model_real
+    model_rules model_same model_sight model_users office)
 list(TRANSFORM model_sources REPLACE ".+" "${CMAKE_SOURCE_DIR}/tests/support/\\0.c")
 add_executable(payledger-sim ${simulation_sources} ${model_sources})
 target_compile_options(payledger-sim PRIVATE ${PAYLEDGER_TEST_WARNINGS})

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "ledger/model/commands.h"
+#include "tests/simulation/cards.h"
 #include "tests/simulation/oracle.h"
 
 enum { STANDING_MAX = 6 };
@@ -53,7 +54,8 @@ static void key_change(struct operation *operation)
 
 void agents_hire(struct operation *operation, struct dice *dice)
 {
-    static const char *const names[] = {"close", "freeze", "unfreeze", "force", "tier"};
+    static const char *const names[] = {"close", "freeze", "unfreeze",  "force",
+                                        "tier",  "period", "force_pay", "expire"};
     hired = true;
     is_wallet = world.seed % 3 == 0;
     operation->method = "user.create";
@@ -61,7 +63,8 @@ void agents_hire(struct operation *operation, struct dice *dice)
                  "{\"id\":\"%s\",\"role\":\"%s\",\"accounts\":[\"*\"],\"fingerprint\":\"%064d\"",
                  model_user_name(0), is_wallet ? "pay" : "read", 1);
     for (unsigned bit = 0; is_wallet && bit < ARRAY_COUNT(names); bit++) {
-        if (dice_chance(dice, 65)) {
+        const bool is_drawn = 1U << bit <= MAY_TIER || (cards_begun() && 1U << bit != MAY_PERIOD);
+        if (is_drawn && dice_chance(dice, 65)) {
             write_format(&operation->request, "%s\"%s\"", may == 0 ? ",\"may\":[" : ",",
                          names[bit]);
             may |= (uint8_t)(1U << bit);
@@ -86,6 +89,8 @@ static struct model_grant grant_draw(int id, struct dice *dice)
     if (grant.holder == MODEL_NONE) {
         grant.exempt_forced = dice_chance(dice, 50);
         grant.tier = (int)dice_below(dice, MODEL_TIER_LAST);
+        grant.counts_forced = cards_begun() && dice_chance(dice, 50);
+        grant.counts_all_tiers = cards_begun() && grant.tier != 0 && dice_chance(dice, 50);
     }
     if (grant.holder != MODEL_NONE && dice_chance(dice, 30)) {
         grant.until_ns =
@@ -109,6 +114,8 @@ static void grant_write(struct buffer *out, const struct model_grant *grant)
     }
     write_format(out, "%s%s", grant->restores ? ",\"restores\":true" : "",
                  grant->exempt_forced ? ",\"exempt_forced\":true" : "");
+    write_format(out, "%s%s", grant->counts_forced ? ",\"counts_forced\":true" : "",
+                 grant->counts_all_tiers ? ",\"counts_all_tiers\":true" : "");
     if (grant->tier != 0) {
         write_format(out, ",\"tier\":\"%s\"", model_tier(grant->tier));
     }
@@ -118,8 +125,30 @@ static void grant_write(struct buffer *out, const struct model_grant *grant)
     }
 }
 
+static void limit_change(struct operation *operation, struct dice *dice)
+{
+    const int id = (int)dice_between(dice, (uint64_t)ended, (uint64_t)made - 1);
+    const bool is_rule = grants[id].holder == MODEL_NONE;
+    struct buffer *out = &operation->request;
+    operation->method = is_rule ? "rule.update" : "mandate.update";
+    operation->may_be_late = true;
+    write_format(out, "{\"id\":\"%s\",\"max\":\"%u\"", model_rule_name(id),
+                 (unsigned)dice_below(dice, 6000));
+    if (is_rule && dice_chance(dice, 30)) {
+        write_format(out, ",\"counts_forced\":%s", dice_chance(dice, 50) ? "true" : "false");
+    }
+    if (dice_chance(dice, 50)) {
+        write_format(out, ",\"if_seq\":%llu", (unsigned long long)answers_acknowledged());
+    }
+    write_format(out, "}");
+}
+
 void agents_change(struct operation *operation, struct dice *dice)
 {
+    if (cards_begun() && made > ended && dice_chance(dice, 30)) {
+        limit_change(operation, dice);
+        return;
+    }
     if (!is_wallet && dice_chance(dice, 30)) {
         key_change(operation);
         return;
@@ -168,7 +197,11 @@ struct model_command agents_command(const struct command *logged)
     }
     for (int id = 0; id < made; id++) {
         if (text_equal(command_text(logged, FIELD_ID), text_of(model_rule_name(id)))) {
-            return (struct model_command){.kind = logged->kind, .grant = grants[id]};
+            const bool updates =
+                logged->kind == COMMAND_MANDATE_UPDATE || logged->kind == COMMAND_RULE_UPDATE;
+            return (struct model_command){
+                .kind = logged->kind,
+                .grant = updates ? model_grant_update(id, &logged->rule_update) : grants[id]};
         }
     }
     world_fail("nobody has sent this %s", command_row(logged->kind)->method);

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/system/clock.h"
 #include "tests/simulation/agents.h"
+#include "tests/simulation/cards.h"
 #include "tests/simulation/history.h"
 #include "tests/simulation/oracle.h"
 
@@ -82,6 +83,9 @@ static void judge_rows(const struct value *result, const struct model_outcome *o
     const struct value *rows = value_member(result, "balances");
     if (rows == NULL || value_count(rows) != outcome->rows_count) {
         world_fail("seq %llu: wrong number of balances", (unsigned long long)outcome->seq);
+    }
+    if (outcome->has_expiring && (i128)outcome->expiring != money_of(result, "expiring")) {
+        world_fail("seq %llu: wrong expiring credit", (unsigned long long)outcome->seq);
     }
     for (const struct value *row = value_first(rows); row != NULL; row = value_next(row)) {
         int account = account_of(row, "account");
@@ -325,7 +329,7 @@ static void judge_sum(const struct value *result, uint64_t seq)
         i128 posted = 0;
         u128 held = 0;
         uint64_t count = 0;
-        for (int i = 0; i < ORACLE_ACCOUNTS; i++) {
+        for (int i = 0; i < MODEL_ACCOUNTS; i++) {
             const struct model_account *state = history_at(i, seq);
             if (state != NULL && state->currency == 0 && state->debit_normal == normal) {
                 posted += model_posted(state);
@@ -349,7 +353,8 @@ static void judge_simulation(const struct operation *operation, const struct val
     int64_t time_ns = 0;
     if (integer_of(result, "seq") != oracle_seq() || text_is(data, "code", "payment_expired") ||
         text_is(data, "code", "hold_ended") ||
-        !time_parse(value_text(value_member(result, "time")), &time_ns)) {
+        !time_parse(value_text(value_member(result, "time")), &time_ns) ||
+        cards_expire_after(time_ns)) {
         return;
     }
     const struct model_posted *posted =
@@ -508,6 +513,10 @@ static enum verdict judge_update(const struct attempt *attempt, const struct rep
     }
     if (reply->retryable || reply->recorded == UNSURE) {
         return VERDICT_UNSURE;
+    }
+    if (attempt->operation->may_be_late && (text_equal(reply->code, TEXT("not_found")) ||
+                                            text_equal(reply->code, TEXT("field_invalid")))) {
+        return VERDICT_DEFINITE;
     }
     if (text_equal(reply->code, TEXT("not_found"))) {
         return VERDICT_UNSURE; /* the end of a mandate or rule has overtaken its making */

@@ -40,8 +40,9 @@ struct operation {
     uint64_t from, at; /* seqs of the past */
     enum read_mode mode;
     uint64_t min_seq;
-    bool once;      /* never sent again after a definite refusal */
-    bool uncertain; /* an attempt ended without an answer */
+    bool may_be_late; /* what it changes may have expired or ended, or not be there yet */
+    bool once;        /* never sent again after a definite refusal */
+    bool uncertain;   /* an attempt ended without an answer */
     bool done;
     bool planned; /* another attempt is */
     uint32_t tries;

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "gateway/methods/params.h"
+#include "tests/simulation/cards.h"
 #include "tests/simulation/door.h"
 #include "tests/simulation/erasures.h"
 #include "tests/support/office.h"
@@ -15,12 +16,12 @@ static bool begun;
 static uint32_t opened; /* commands of the opening that are in the log */
 static struct {
     int64_t posted, held;
-} money[SEQS_MAX][OFFICE_SHOP + 1];
+} money[SEQS_MAX][OFFICE_ACCOUNTS];
 
 void approvals_begin(void)
 {
     begun = true;
-    office_init(&office, 3);
+    office_init(&office, cards_begun() ? 5 : 3);
 }
 
 bool approvals_begun(void)
@@ -107,7 +108,7 @@ enum code approvals_logged(const struct command *command, uint64_t seq, int64_t 
         world_fail("seq %llu: the model takes no seq for it (code %d)", (unsigned long long)seq,
                    (int)code);
     }
-    for (uint32_t account = OFFICE_SELLER; account <= OFFICE_SHOP; account++) {
+    for (uint32_t account = OFFICE_SELLER; account < OFFICE_ACCOUNTS; account++) {
         money[seq][account].posted = (int64_t)model_posted(&office.model.books.accounts[account]);
         money[seq][account].held = (int64_t)model_held(&office.model.books.accounts[account]);
     }
@@ -116,7 +117,7 @@ enum code approvals_logged(const struct command *command, uint64_t seq, int64_t 
 
 bool approvals_account_is(const struct account *account, uint64_t seq)
 {
-    assert(account->number <= OFFICE_SHOP && seq < SEQS_MAX);
+    assert(account->number < OFFICE_ACCOUNTS && seq < SEQS_MAX);
     return account_posted(account) == money[seq][account->number].posted &&
            account_held(account) == (u128)money[seq][account->number].held;
 }

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "tests/simulation/agents.h"
 #include "tests/simulation/answers.h"
+#include "tests/simulation/cards.h"
 #include "tests/simulation/door.h"
 #include "tests/simulation/erasures.h"
 #include "tests/simulation/oracle.h"
@@ -207,7 +208,7 @@ static struct operation *make_read(void)
     struct operation *operation = operation_make(OPERATION_ACCOUNT_GET);
     char text[64];
     const char *fresh = freshness(text, sizeof(text), operation);
-    operation->account = (int)dice_below(&dice, ORACLE_ACCOUNTS);
+    operation->account = cards_account(&dice, (int)dice_below(&dice, ORACLE_ACCOUNTS));
     uint64_t chance = dice_below(&dice, 10);
     if (chance < 5) {
         operation->method = "account.get";
@@ -462,6 +463,12 @@ static struct operation *make_any(void)
     if (dice_chance(&dice, options.mandates ? 10 : 0)) {
         struct operation *operation = operation_make(OPERATION_UPDATE);
         agents_change(operation, &dice);
+        return operation;
+    }
+    if (cards_begun() && dice_chance(&dice, next_number < 20 ? 40 : 10)) {
+        struct operation *operation = operation_make(OPERATION_UPDATE);
+        operation->sender = agents_wallet(&dice);
+        cards_change(operation, &dice);
         return operation;
     }
     if (periods_begun() && dice_chance(&dice, 3)) {

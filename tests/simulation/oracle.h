@@ -33,6 +33,8 @@ void oracle_committed(uint64_t seq);
 void oracle_compare(struct process *process);
 
 uint64_t oracle_seq(void);
+/* After the newest entry that any node has applied. */
+const struct model *oracle_model(void);
 /* What the model made of a payment; NULL: it is not in the log. */
 const struct model_outcome *oracle_payment(uint64_t number);
 /* Whether the command that took seq was a payment that was aborted with its batch. */
@@ -59,7 +61,7 @@ struct uuid payment_uuid(uint64_t number);
 uint64_t payment_number(const struct uuid *uuid);
 
 struct oracle_figures {
-    uint64_t entries, payments, elections, terms, compared;
+    uint64_t entries, payments, elections, terms, compared, expiries;
     uint64_t last_index, last_hash; /* of the last entry that any node has applied */
 };
 struct oracle_figures oracle_figures(void);

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "gateway/methods/method_table.h"
 #include "tests/simulation/agents.h"
+#include "tests/simulation/cards.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/erasures.h"
 #include "tests/simulation/oracle.h"
@@ -128,6 +129,12 @@ void payments_write(struct dice *dice, struct buffer *out, uint64_t number)
     struct uuid uuid = payment_uuid(number);
     char id[UUID_TEXT_BYTES];
     uuid_format(&uuid, id);
+    if (cards_begun() && dice_chance(dice, 70)) {
+        write_format(out, "{\"id\":\"%s\",", id);
+        cards_payment_write(dice, out, number);
+        write_format(out, "}");
+        return;
+    }
     if (number > 1 && dice_chance(dice, 20)) {
         write_follower(dice, out, number, id);
         return;

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "ledger/ledger.h"
 #include "ledger/storage/store_sizes.h"
+#include "tests/simulation/cards.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/copies.h"
 #include "tests/simulation/erasures.h"
@@ -108,7 +109,7 @@ static void run_until_settled(const char *phase, uint32_t group, uint64_t limit_
         looked_ns = world.now_ns;
         operator_look();
         const bool all = group == (1U << processes_count) - 1;
-        if (settled(group) && (!all || (times_settled() && joins_are_done()))) {
+        if (settled(group) && (!all || (times_settled() && joins_are_done() && cards_settled()))) {
             return;
         }
     }
@@ -240,6 +241,9 @@ void run_seed(const struct run_options *options, const char *root)
     for (uint32_t i = 0; i < nodes; i++) {
         processes[i].config.confirm_results = options->seed % 8 == 7;
     }
+    if (options->cards) {
+        cards_begin();
+    }
     if (options->stale_rows) {
         stale_begin(root);
     } else if (options->lost_tails) {
@@ -274,12 +278,13 @@ void run_seed(const struct run_options *options, const char *root)
     }
     (void)printf("seed %llu ok trace %016llx nodes %u time %.1f steps %llu entries %llu payments "
                  "%llu seq %llu requests %llu attempts %llu unknown %llu elections %llu ends %llu "
-                 "copies %llu joins %llu\n",
+                 "copies %llu joins %llu expiries %llu\n",
                  (unsigned long long)options->seed, (unsigned long long)world.trace_hash, nodes,
                  (double)world.now_ns / 1e9, (unsigned long long)world.steps,
                  (unsigned long long)figures.entries, (unsigned long long)figures.payments,
                  (unsigned long long)oracle_seq(), (unsigned long long)clients.requests,
                  (unsigned long long)clients.attempts, (unsigned long long)clients.unknown,
                  (unsigned long long)figures.elections, (unsigned long long)deaths,
-                 (unsigned long long)copied, (unsigned long long)joins_count());
+                 (unsigned long long)copied, (unsigned long long)joins_count(),
+                 (unsigned long long)figures.expiries);
 }

@@ -18,6 +18,7 @@ struct run_options {
     bool mandates;   /* an agent pays, too */
     bool stale_rows; /* ledgers lose writes */
     bool lost_tails; /* logs do */
+    bool cards;      /* tests/simulation/cards.h */
     bool erasures;   /* metadata is written and erased */
     bool trace;
     bool quiet;   /* only failures */

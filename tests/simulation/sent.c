@@ -94,6 +94,7 @@ void sent_extras_take(const struct payment *from, struct model_payment *payment)
     payment->keep = from->keep;
     payment->effective_at_ns = from->has_effective_at ? from->effective_at_ns : 0;
     payment->force = from->force;
+    payment->use_expiring = from->use_expiring;
     payment->all_captures = from->all_captures;
     payment->metadata = from->has_metadata ? "{}" : NULL; /* no retry changes it */
     payment->extend_seconds = from->extends ? from->hold_seconds : 0;

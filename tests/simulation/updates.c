@@ -36,6 +36,7 @@ void updates_take(const struct account_update *from, struct model_command *comma
     command->tier = from->has_tier ? model_tier_of(from->tier) : 0;
     command->has_if_seq = from->has_if_seq;
     command->if_seq = from->if_seq;
+    command->credit.expires_ns = from->has_expires_at ? from->expires_at_ns : 0;
     for (int i = 1; i <= MODEL_METADATA_LAST && from->has_metadata; i++) {
         const bool same = text_equal(from->metadata, text_of(model_metadata(i)));
         command->metadata = same ? i : command->metadata;

@@ -11,7 +11,17 @@
 #include "tests/support/model_rules.h"
 #include "tests/support/model_users.h"
 
-enum { MODEL_ACCOUNTS = 40, MODEL_CURRENCIES = 5, MODEL_REFERENCES = 5000, MODEL_NONE = -1 };
+/* The generators open expiring accounts only from index MODEL_ORDINARY on. */
+enum { MODEL_ORDINARY = 40, MODEL_ACCOUNTS = 64 };
+enum { MODEL_CURRENCIES = 5, MODEL_REFERENCES = 5000, MODEL_EXPIRIES_MAX = 20000, MODEL_NONE = -1 };
+/* `pays` is one account's index, or one of these patterns: "*" and "acct:*". */
+enum { MODEL_PAYS_ANY = -1, MODEL_PAYS_NAMED = -2 };
+
+/* The four fields of an expiring account. */
+struct model_credit {
+    int64_t expires_ns; /* 0: not given, or the account is ordinary */
+    int main, pays, expires_to;
+};
 
 struct model_leg {
     int debit; /* index of an account, which need not exist */
@@ -19,7 +29,9 @@ struct model_leg {
     int currency; /* MODEL_NONE: not given */
     u128 amount;
     bool up_to;
-    u128 before; /* of a raise that is being judged: the hold's amount plus its earlier raises */
+    u128 excess; /* of a capture: the part of its amount that was not held */
+    /* From model_left: the hold's amount plus its raises and excesses, and what was lowered. */
+    u128 before, lowered;
 };
 
 struct model_payment {
@@ -30,8 +42,13 @@ struct model_payment {
     int reference;           /* MODEL_NONE: not given */
     const char *metadata;    /* NULL: not given; a string that lives for ever */
     int metadata_value;      /* texts that say the same have the same; 0: nothing */
-    enum field follows;      /* FIELD_REFUND, FIELD_CAPTURE, FIELD_RELEASE, FIELD_RAISE, or none */
-    bool force;              /* of a refund */
+    enum field follows;      /* the field that names its original, or none */
+    bool force;
+    bool use_expiring; /* while it is judged, also of what follows such a payment */
+    bool is_expiry;
+    /* While it is judged: an administrator forces it; its last approval posts it; its hold has
+     * ended. */
+    bool passes_expiry, is_approved, is_late;
     bool all_captures;
     uint64_t forced;       /* while it is judged: the set of accounts that `force` applies to */
     uint64_t original;     /* 1 + id of the payment that it follows; 0: none */
@@ -66,8 +83,9 @@ struct model_command {
     bool is_in_log; /* a faulty leader may have proposed it, although it changes nothing */
     enum account_state state;
     uint64_t if_seq;
-    int metadata; /* 0: not given; else as in model_metadata */
-    int tier;     /* 0: not given; else as in model_tier */
+    int metadata;               /* 0: not given; else as in model_metadata */
+    int tier;                   /* 0: not given; else as in model_tier */
+    struct model_credit credit; /* an update has only the time */
     struct metadata_erase erase;
     enum payment_step step;        /* an approval decision about `payment` */
     struct model_payment *payment; /* kept by the caller for as long as the model lives */
@@ -107,6 +125,9 @@ struct model_outcome {
     bool rule_veiled;
     uint64_t original_seq; /* idempotency_mismatch: what stands; 0: nothing; changed_meanwhile */
     uint64_t owner;        /* 1 + id of the payment that a refusal names */
+    bool has_expiring;
+    int main;
+    u128 expiring;
     uint32_t rows_count;
     struct model_row *rows; /* owned */
     struct {                /* of accounts, as the answer shows them */
@@ -116,11 +137,13 @@ struct model_outcome {
         enum account_state state;
         bool unlimited;
         u128 limit;
+        struct model_credit credit;
     } shown;
     struct model_user user; /* as the answer shows him */
     int rule;               /* id of the mandate or rule that a refusal names */
     bool rule_live;         /* of the one that the answer shows */
-    u128 rule_left;
+    u128 rule_left, rule_max;
+    uint64_t rule_changed_seq;
     struct model_wait wait;
     struct period_settings period;
 };
@@ -139,6 +162,13 @@ struct model_account {
     int metadata, metadata_first;
     int tier, tier_first; /* 0: none */
     uint64_t tier_seq;
+    struct model_credit credit;
+    int64_t expires_first_ns;
+    int64_t due_ns; /* of its next expiry; 0: none */
+    struct {        /* its balances when its last expiry was refused */
+        i128 posted;
+        u128 held;
+    } refused;
     u128 debits;
     u128 credits;
     u128 debits_held;
@@ -177,7 +207,7 @@ struct model_posted {
     int64_t ends_ns;        /* of a hold; else 0 */
     int64_t made_ns;
     int64_t ends_before_ns; /* of a raise: when its hold was to end before it */
-    bool keep, swept;
+    bool keep, swept, use_expiring, is_late, is_expiry;
     uint64_t expired_seq; /* where it ended by itself; 0: it did not */
     int64_t expired_ns;   /* log time there */
 };
@@ -189,8 +219,9 @@ struct model_record {
     int sender;
     uint32_t sender_key;
     uint64_t accounts;   /* the set of those that it names */
+    uint64_t last_leg;   /* with `use_expiring`: the set of the main account and the payee */
     uint32_t legs_count; /* 0: not all of its accounts were there */
-    bool is_hold, is_refundable, has_one_payer;
+    bool is_hold, is_refundable, has_one_payer, has_one_payee, use_expiring;
 };
 
 /* The metadata of the record at one seq (model_erasure.c). */
@@ -201,7 +232,16 @@ struct model_text {
     struct model_payment *without;       /* owned: the payment after its erasure */
 };
 
+/* A payment that the ledger made itself. Its id in the model is ids_max plus its place here. */
+struct model_expiry {
+    struct uuid id;                /* the leader's choice */
+    struct model_payment *payment; /* owned */
+};
+
 struct model {
+    uint64_t ids_max;
+    struct model_expiry *expiries;
+    uint64_t expiries_count;
     struct model_text *texts; /* by seq */
     uint64_t texts_count;
     struct model_books books;
@@ -230,8 +270,32 @@ void model_outcome_free(struct model_outcome *outcome);
 /* The hold with this id has run out by this time, and ends. 0: the next one. Gives its id. */
 uint64_t model_end(struct model *model, int64_t time_ns, uint64_t id);
 
+/* The account whose expiry is due first; MODEL_NONE if none is due by this time. */
+int model_due(const struct model *model, int64_t time_ns);
+/* The ledger pays out the rest of this account under this id. Returns its record. */
+const struct model_record *model_expire(struct model *model, int account, const struct uuid *id,
+                                        uint64_t term, int64_t time_ns);
+bool model_is_expiring(const struct model_account *account);
+bool model_is_expired(const struct model_account *account, int64_t time_ns);
+/* Posted minus held. */
+i128 model_room(const struct model_account *account);
+/* Meaningless where the overdraft is unlimited. */
+i128 model_available(const struct model_account *account, int64_t time_ns);
+/* The room of a main account's unexpired accounts, and the first expiry of one with room, or 0. */
+u128 model_expiring(const struct model_books *books, int main, int64_t time_ns, int64_t *next_ns);
+/* The account's balance without purchases that used expiring credit, and what followed them. */
+i128 model_own_money(const struct model *model, int account);
+/* Does money move if a payment that follows another in this way is accepted? */
+bool model_follower_posts(enum field follows);
+
+/* The model's form of the update of the mandate or rule with this id. */
+struct model_grant model_grant_update(int id, const struct rule_update *update);
+/* Is it the end of a hold or an expiry, which the leader makes itself? */
+bool model_is_own(const struct command *command);
+
 /* The names of the tables' rows; they live for ever. */
 const char *model_account_name(int account);
+const char *model_pays_name(int pays);
 const char *model_currency_name(int currency);
 const char *model_reference_name(int reference);
 /* Of accounts. The empty one is {}, and 0 is no text. */
@@ -257,6 +321,7 @@ void model_left(const struct model *model, const struct model_posted *original, 
                 struct model_leg left[LEGS_MAX]);
 /* Of a hold: what its captures took of a leg, and what was refunded of it and of its captures. */
 u128 model_captured(const struct model *model, const struct model_posted *hold, uint32_t leg);
+u128 model_excess(const struct model *model, const struct model_posted *hold, uint32_t leg);
 u128 model_refunded(const struct model *model, const struct model_posted *hold, uint32_t leg);
 /* Whether a rule limits the account now, and then how much it has left. */
 bool model_rule_left(const struct model *model, const struct model_rule *rule, int account,

@@ -100,6 +100,9 @@ static enum code approved_post(struct model *model, const struct model_record *k
     whole.legs_count = listed->legs_count;
     memcpy(whole.legs, listed->legs, listed->legs_count * sizeof(*listed->legs));
     whole.forced = model_forced(model, &first);
+    whole.use_expiring = listed->use_expiring;
+    whole.passes_expiry = whole.force && model_is_unbound(model, kept->sender);
+    whole.is_approved = true;
     if (model_may(model, &first, time_ns) != CODE_OK ||
         !model_may_pay(model, &first, &whole, &outcome)) {
         return CODE_NOT_APPROVED;
@@ -117,6 +120,7 @@ static void wait_end(struct model *model, struct model_record *kept, enum paymen
     kept->outcome.wait.status = status;
     kept->outcome.code = status == PAYMENT_APPROVED ? approved_post(model, kept, listed, time_ns)
                                                     : CODE_NOT_APPROVED;
+    model_dues_update(&model->books, time_ns);
     if (kept->outcome.code == CODE_OK) {
         return;
     }

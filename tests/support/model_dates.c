@@ -43,8 +43,7 @@ void model_run_period(struct model *model, const struct model_command *command, 
 
 static bool posts(const struct model_payment *payment)
 {
-    return payment->hold_seconds == 0 && payment->follows != FIELD_RELEASE &&
-           payment->follows != FIELD_RAISE;
+    return payment->hold_seconds == 0 && model_follower_posts(payment->follows);
 }
 
 static int64_t effective_ns(const struct model_payment *payment, int64_t time_ns)

@@ -21,11 +21,35 @@ bool model_has_one_payer(const struct model_leg *legs, uint32_t count)
     return same;
 }
 
-bool model_divides(const struct model *model, const struct model_payment *payment,
-                   uint32_t legs_count, bool has_one_payer)
+bool model_has_one_payee(const struct model_leg *legs, uint32_t count)
 {
-    return model->level >= 2 && payment->short_form && legs_count > 1 && has_one_payer &&
-           (payment->follows == FIELD_REFUND || payment->follows == FIELD_CAPTURE);
+    bool same = true;
+    for (uint32_t i = 1; i < count; i++) {
+        same = same && legs[i].credit == legs[i - 1].credit;
+    }
+    return same;
+}
+
+bool model_divides(const struct model *model, const struct model_payment *payment,
+                   const struct model_record *original)
+{
+    if (!payment->short_form || original->legs_count < 2) {
+        return false;
+    }
+    if (payment->follows == FIELD_RAISE) {
+        return original->use_expiring;
+    }
+    return (model->level >= 2 && original->has_one_payer) ||
+           (model->level >= 5 && original->has_one_payee);
+}
+
+void model_take_in_order(u128 total, struct model_leg *legs, uint32_t count, bool reverse)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        struct model_leg *leg = &legs[reverse ? count - 1 - i : i];
+        leg->amount = total < leg->amount ? total : leg->amount;
+        total -= leg->amount;
+    }
 }
 
 /* a * b = share * sum + rest, by adding up b, 2b, 4b ... for the bits of a. */
@@ -191,11 +215,15 @@ enum field model_extras_differ(const struct model_payment *now, const struct mod
     }
     const uint64_t raises = now->follows == FIELD_RAISE ? now->original : 0;
     const uint64_t raised = then->follows == FIELD_RAISE ? then->original : 0;
+    const uint64_t lowers = now->follows == FIELD_LOWER ? now->original : 0;
+    const uint64_t lowered = then->follows == FIELD_LOWER ? then->original : 0;
     return now->total != then->total                     ? FIELD_TOTAL
            : !same                                       ? FIELD_CONDITIONS
            : now->keep != then->keep                     ? FIELD_KEEP
            : raises != raised                            ? FIELD_RAISE
            : now->all_captures != then->all_captures     ? FIELD_ALL_CAPTURES
+           : lowers != lowered                           ? FIELD_LOWER
+           : now->use_expiring != then->use_expiring     ? FIELD_USE_EXPIRING
            : now->extend_seconds != then->extend_seconds ? FIELD_HOLD_SECONDS
                                                          : FIELD_NONE;
 }

@@ -43,7 +43,8 @@ static void compare_list(struct model_world *world, struct query query,
             static struct payment_shown shown;
             check_ok(payment_shown_read(&reader, &shown));
             assert_true(at < expected->count);
-            const struct uuid id = uuid_of(world->model.list[expected->places[at]].id + 1);
+            const struct uuid id =
+                model_uuid(&world->model, world->model.list[expected->places[at]].id);
             assert_true(uuid_equal(&shown.outcome.id, &id));
             at++;
         }
@@ -80,13 +81,13 @@ void model_check_followers(struct model_world *world)
 {
     const struct model *model = &world->model;
     check_ok(ledger_commit(world->leader.ledger));
-    for (uint32_t i = 0; i < ORIGINALS; i++) {
+    for (uint32_t i = 0; i < ORIGINALS && i < model->list_count / 5; i++) {
         const uint64_t original = model_below(world, model->list_count);
         struct expected expected = {0};
         uint64_t expired_seq = model->list[original].expired_seq;
         for (uint64_t place = model->list[original].newest; place != 0;
              place = model->list[place - 1].before) {
-            /* Only refunds follow the expiry of a hold. */
+            /* Only refunds and forced captures follow the expiry of a hold. */
             if (expired_seq > model->records[model->list[place - 1].id].outcome.seq) {
                 place_add(&expected, original);
                 expired_seq = 0;
@@ -97,7 +98,7 @@ void model_check_followers(struct model_world *world)
             place_add(&expected, original);
         }
         const struct query query = {.kind = QUERY_FOLLOWER_LIST,
-                                    .id = uuid_of(model->list[original].id + 1)};
+                                    .id = model_uuid(model, model->list[original].id)};
         compare_list(world, query, &expected);
         free(expected.places);
     }

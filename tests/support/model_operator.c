@@ -15,6 +15,13 @@ const char *model_account_name(int account)
     return names[account];
 }
 
+const char *model_pays_name(int pays)
+{
+    return pays == MODEL_PAYS_ANY     ? "*"
+           : pays == MODEL_PAYS_NAMED ? "acct:*"
+                                      : model_account_name(pays);
+}
+
 const char *model_currency_name(int currency)
 {
     static const char *const names[MODEL_CURRENCIES] = {"EUR", "USD", "BIG", "LATE", "NEVER"};
@@ -109,6 +116,42 @@ static void show_account(const struct model_account *account, struct model_outco
     outcome->shown.state = account->state;
     outcome->shown.unlimited = account->unlimited;
     outcome->shown.limit = account->limit;
+    outcome->shown.credit = account->credit;
+}
+
+/* The field that this account cannot take; or FIELD_NONE. */
+static enum field update_invalid(const struct model_account *account,
+                                 const struct model_command *command, int64_t time_ns)
+{
+    const int64_t expires_ns = command->credit.expires_ns;
+    if (!model_is_expiring(account)) {
+        return expires_ns != 0 ? FIELD_EXPIRES_AT : FIELD_NONE;
+    }
+    const bool moves = expires_ns != 0 && expires_ns != account->credit.expires_ns;
+    return moves && model_is_expired(account, time_ns)                            ? FIELD_EXPIRES_AT
+           : command->has_state && command->state == ACCOUNT_CLOSED               ? FIELD_STATE
+           : command->has_overdraft && (command->unlimited || command->limit > 0) ? FIELD_OVERDRAFT
+           : tier_kept(command->tier) != 0                                        ? FIELD_TIER
+                                                                                  : FIELD_NONE;
+}
+
+static void update_apply(const struct model_command *command, uint64_t seq,
+                         struct model_account *account)
+{
+    if (command->metadata != 0) {
+        account->metadata = metadata_kept(command->metadata);
+        account->metadata_seq = seq;
+    }
+    account->state = command->has_state ? command->state : account->state;
+    if (command->has_overdraft) {
+        account->unlimited = command->unlimited;
+        account->limit = command->unlimited ? 0 : command->limit;
+    }
+    if (command->credit.expires_ns != 0 &&
+        command->credit.expires_ns != account->credit.expires_ns) {
+        account->credit.expires_ns = command->credit.expires_ns;
+        account->due_ns = 0;
+    }
 }
 
 void model_run_update(struct model *model, const struct model_command *command, uint64_t term,
@@ -120,11 +163,13 @@ void model_run_update(struct model *model, const struct model_command *command, 
         outcome->field = FIELD_ID;
         return;
     }
+    const bool other_expiry =
+        command->credit.expires_ns != 0 && command->credit.expires_ns != account->credit.expires_ns;
     const bool other_overdraft =
         command->has_overdraft && (account->unlimited != command->unlimited ||
                                    (!account->unlimited && account->limit != command->limit));
     const bool other_terms =
-        other_overdraft || (command->has_state && account->state != command->state);
+        other_overdraft || other_expiry || (command->has_state && account->state != command->state);
     const bool other_metadata =
         command->metadata != 0 && metadata_kept(command->metadata) != account->metadata;
     const bool other_tier = command->tier != 0 && tier_kept(command->tier) != account->tier;
@@ -139,6 +184,10 @@ void model_run_update(struct model *model, const struct model_command *command, 
         outcome->code = CODE_CHANGED_MEANWHILE;
         outcome->field = FIELD_IF_SEQ;
         outcome->original_seq = late_terms ? changed_seq_shown(account) : account->metadata_seq;
+        return;
+    } else if (update_invalid(account, command, time_ns) != FIELD_NONE) {
+        (void)model_refuse(outcome, CODE_FIELD_INVALID, update_invalid(account, command, time_ns),
+                           0);
         return;
     } else if (command->has_state && command->state == ACCOUNT_CLOSED &&
                (model_posted(account) != 0 || account->debits_held + account->credits_held != 0)) {
@@ -158,17 +207,32 @@ void model_run_update(struct model *model, const struct model_command *command, 
         account->changed_seq = other_terms ? outcome->seq : account->changed_seq;
         account->tier = other_tier ? tier_kept(command->tier) : account->tier;
         account->tier_seq = other_tier ? outcome->seq : account->tier_seq;
-        if (command->metadata != 0) {
-            account->metadata = metadata_kept(command->metadata);
-            account->metadata_seq = outcome->seq;
-        }
-        account->state = command->has_state ? command->state : account->state;
-        if (command->has_overdraft) {
-            account->unlimited = command->unlimited;
-            account->limit = command->unlimited ? 0 : command->limit;
-        }
+        update_apply(command, outcome->seq, account);
+        model_dues_update(&model->books, time_ns);
     }
     show_account(account, outcome);
+}
+
+/* The field in which an opening differs from that of the account; or FIELD_NONE. */
+static enum field opening_differs(const struct model_account *account,
+                                  const struct model_command *command)
+{
+    const struct model_credit *now = &command->credit;
+    const bool expires = now->expires_ns != 0;
+    return account->currency != command->currency           ? FIELD_CURRENCY
+           : account->debit_normal != command->debit_normal ? FIELD_NORMAL
+           : account->unlimited_first != command->unlimited ||
+                   (!command->unlimited && account->limit_first != command->limit)
+               ? FIELD_OVERDRAFT
+           : account->metadata_first != MODEL_METADATA_ERASED &&
+                   account->metadata_first != metadata_kept(command->metadata)
+               ? FIELD_METADATA
+           : account->tier_first != tier_kept(command->tier)                            ? FIELD_TIER
+           : expires != model_is_expiring(account) || now->main != account->credit.main ? FIELD_MAIN
+           : now->pays != account->credit.pays                                          ? FIELD_PAYS
+           : now->expires_ns != account->expires_first_ns  ? FIELD_EXPIRES_AT
+           : now->expires_to != account->credit.expires_to ? FIELD_EXPIRES_TO
+                                                           : FIELD_NONE;
 }
 
 void model_run_account(struct model *model, const struct model_command *command, uint64_t term,
@@ -177,34 +241,17 @@ void model_run_account(struct model *model, const struct model_command *command,
     struct model_account *account = &model->books.accounts[command->account];
     struct model_currency *currency = &model->books.currencies[command->currency];
     if (account->exists) {
-        outcome->code = CODE_ALREADY_EXISTS;
-        if (account->currency != command->currency) {
-            outcome->field = FIELD_CURRENCY;
+        const enum field field = opening_differs(account, command);
+        if (field != FIELD_NONE) {
+            (void)model_refuse(outcome, CODE_ALREADY_EXISTS, field, 0);
             return;
         }
-        if (account->debit_normal != command->debit_normal) {
-            outcome->field = FIELD_NORMAL;
-            return;
-        }
-        if (account->unlimited_first != command->unlimited ||
-            (!command->unlimited && account->limit_first != command->limit)) {
-            outcome->field = FIELD_OVERDRAFT;
-            return;
-        }
-        if (account->metadata_first != MODEL_METADATA_ERASED &&
-            account->metadata_first != metadata_kept(command->metadata)) {
-            outcome->field = FIELD_METADATA;
-            return;
-        }
-        if (account->tier_first != tier_kept(command->tier)) {
-            outcome->field = FIELD_TIER;
-            return;
-        }
-        outcome->code = CODE_OK;
         outcome->replayed = true;
     } else if (!currency->exists) {
         outcome->code = CODE_CURRENCY_NOT_FOUND;
         outcome->field = FIELD_CURRENCY;
+        return;
+    } else if (!model_credit_valid(&model->books, command, outcome)) {
         return;
     } else {
         model_begin(model, term, time_ns, outcome);
@@ -219,6 +266,8 @@ void model_run_account(struct model *model, const struct model_command *command,
                                           .tier = tier_kept(command->tier),
                                           .tier_first = tier_kept(command->tier),
                                           .tier_seq = outcome->seq,
+                                          .credit = command->credit,
+                                          .expires_first_ns = command->credit.expires_ns,
                                           .metadata = metadata_kept(command->metadata),
                                           .metadata_first = metadata_kept(command->metadata),
                                           .metadata_seq = command->metadata != 0 ? outcome->seq : 0,

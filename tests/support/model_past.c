@@ -90,8 +90,7 @@ static void payment_add(struct model_world *world, const struct model_posted *po
                         int64_t time_ns, bool ends)
 {
     const struct model_outcome outcome = {.seq = seq, .time_ns = time_ns};
-    const bool moves = posted->ends_ns == 0 && posted->follows != FIELD_RELEASE &&
-                       posted->follows != FIELD_RAISE && !ends;
+    const bool moves = posted->ends_ns == 0 && model_follower_posts(posted->follows) && !ends;
     for (uint32_t i = 0; i < posted->legs_count; i++) {
         struct model_leg leg = posted->legs[i];
         leg.amount = moves ? leg.amount : 0;
@@ -102,8 +101,14 @@ static void payment_add(struct model_world *world, const struct model_posted *po
     if (ends) {
         model_left(&world->model, posted, posted->newest, left);
         held_add(world, left, posted->legs_count, true);
-    } else if (posted->ends_ns != 0 || posted->follows == FIELD_RAISE || posted->keep) {
-        held_add(world, posted->legs, posted->legs_count, posted->keep);
+    } else if (posted->ends_ns != 0 || posted->follows == FIELD_RAISE) {
+        held_add(world, posted->legs, posted->legs_count, false);
+    } else if (posted->keep || posted->is_late || posted->follows == FIELD_LOWER) {
+        for (uint32_t i = 0; i < posted->legs_count; i++) {
+            left[i] = posted->legs[i];
+            left[i].amount -= left[i].excess;
+        }
+        held_add(world, left, posted->legs_count, true);
     } else if (posted->follows == FIELD_CAPTURE || posted->follows == FIELD_RELEASE) {
         model_left(&world->model, &world->model.list[posted->original - 1], posted->before, left);
         held_add(world, left, posted->legs_count, true);
@@ -115,7 +120,7 @@ static void lists_make(struct model_world *world)
     const uint64_t ended = (uint64_t)1 << 32; /* in by_seq: then the place in the list */
     uint64_t *by_seq = calloc(world->model.seq + 1, sizeof(*by_seq));
     assert_non_null(by_seq);
-    for (uint64_t id = 0; id < world->next_id; id++) {
+    for (uint64_t id = 0; id < world->model.records_count; id++) {
         const struct model_record *record = &world->model.records[id];
         if (record->payment != NULL && record->outcome.code == CODE_OK) {
             by_seq[record->outcome.seq] = id + 1;
@@ -203,10 +208,11 @@ static void compare_line(const struct model_world *world, const struct past_line
     const uint64_t original = payment->original;
     const struct uuid original_id = original != 0 ? uuid_of(original) : (struct uuid){0};
     assert_true(line->refund == (payment->follows == FIELD_REFUND));
+    assert_true(line->expiry == payment->is_expiry);
     assert_true(line->capture == (payment->follows == FIELD_CAPTURE));
     assert_true(original == 0 || uuid_equal(&line->original, &original_id));
     assert_true(text_equal(line->original_reference, original_reference(&world->model, original)));
-    const struct uuid id = uuid_of(expected->id);
+    const struct uuid id = model_uuid(&world->model, expected->id - 1);
     const struct text counterpart = expected->counterpart == MODEL_NONE
                                         ? TEXT("")
                                         : text_of(model_account_name(expected->counterpart));
@@ -368,8 +374,9 @@ void model_check_past(struct model_world *world)
     check_ok(ledger_commit(world->leader.ledger));
     model_check_dates(world, 25);
     lists_make(world);
-    for (uint32_t i = 0; i < SPANS; i++) {
-        const int account = model_random_account(world);
+    for (uint32_t i = 0; i < SPANS && i < world->model.seq / 30; i++) {
+        const int account = model_one_in(world, 4) ? (int)model_below(world, MODEL_ACCOUNTS)
+                                                   : model_random_account(world);
         compare_moment(world, account, &answer);
         compare_sum(world, &answer);
         if (world->model.books.accounts[account].exists) {

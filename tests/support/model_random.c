@@ -10,7 +10,8 @@
 enum {
     OPERATIONS_AT_LEVEL_1 = 1000,
     OPERATIONS_BELOW_LEVEL_3 = 2000,
-    OPERATIONS_BELOW_LEVEL_4 = 3000
+    OPERATIONS_BELOW_LEVEL_4 = 3000,
+    OPERATIONS_BELOW_LEVEL_5 = 4000
 };
 
 void model_world_open(struct model_world *world, uint64_t ids_max)
@@ -19,6 +20,7 @@ void model_world_open(struct model_world *world, uint64_t ids_max)
     memset(world, 0, sizeof(*world));
     world->random = test_seed();
     world->ids_max = ids_max;
+    world->cards_percent = 20;
     world->payments = (struct model_payment **)calloc(ids_max, sizeof(struct model_payment *));
     assert_non_null((void *)world->payments);
     model_init(&world->model, ids_max);
@@ -50,7 +52,7 @@ bool model_one_in(struct model_world *world, uint64_t bound)
 int model_random_account(struct model_world *world)
 {
     /* A few accounts take most of the traffic; the last ones are opened late or never. */
-    return (int)model_below(world, model_one_in(world, 4) ? MODEL_ACCOUNTS : 12);
+    return (int)model_below(world, model_one_in(world, 4) ? MODEL_ORDINARY : 12);
 }
 
 int model_random_tier(struct model_world *world)
@@ -173,6 +175,14 @@ static void random_extras(struct model_world *world, struct model_payment *payme
     extras_fit(payment);
 }
 
+/* Drops `force` and `use_expiring` where the payment's form does not allow them. */
+static void cards_fit(struct model_payment *payment)
+{
+    payment->force = payment->force && payment->hold_seconds == 0 && !model_is_sweep(payment);
+    payment->use_expiring =
+        payment->use_expiring && payment->short_form && !model_is_sweep(payment);
+}
+
 static struct model_payment *payment_make(struct model_world *world)
 {
     struct model_payment *payment = model_payment_new(world);
@@ -191,7 +201,7 @@ static struct model_payment *payment_make(struct model_world *world)
         leg->credit =
             model_one_in(world, 30)
                 ? model_random_account(world)
-                : (leg->debit + 3 * (1 + (int)model_below(world, 3))) % (MODEL_ACCOUNTS - 1);
+                : (leg->debit + 3 * (1 + (int)model_below(world, 3))) % (MODEL_ORDINARY - 1);
         leg->currency = MODEL_NONE;
         if (model_one_in(world, 3)) {
             leg->currency = model_one_in(world, 20) ? (int)model_below(world, MODEL_CURRENCIES)
@@ -207,6 +217,9 @@ static struct model_payment *payment_make(struct model_world *world)
     if (world->model.level >= 2 && model_one_in(world, 5)) {
         random_extras(world, payment);
     }
+    payment->force = world->model.level >= 5 && model_one_in(world, 20);
+    payment->use_expiring = world->model.level >= 5 && model_one_in(world, 5);
+    cards_fit(payment);
     random_metadata(world, payment);
     world->payments[payment->id] = payment;
     return payment;
@@ -275,7 +288,9 @@ static struct model_payment *follow_make(struct model_world *world)
     payment->all_captures = all_captures;
     payment->force = follows == FIELD_REFUND && model_one_in(world, 5);
     payment->original = 1 + (model_one_in(world, 50) ? world->ids_max - 1 : original);
-    const struct model_payment *first = world->payments[original];
+    const struct model_payment *first = original < world->ids_max
+                                            ? world->payments[original]
+                                            : world->model.records[original].payment;
     payment->amounts_given = follows != FIELD_RELEASE && !model_one_in(world, 3);
     if (payment->amounts_given) {
         payment->legs_count = model_one_in(world, 3) ? 1
@@ -314,7 +329,9 @@ static void follow_vary(struct model_world *world, struct model_payment *payment
         payment->original = 1 + model_below(world, world->next_id);
         break;
     case 1:
-        payment->amounts_given = !payment->amounts_given && payment->follows != FIELD_RELEASE;
+        payment->amounts_given = payment->follows == FIELD_LOWER ||
+                                 (!payment->amounts_given && payment->follows != FIELD_RELEASE);
+        payment->force = payment->force && payment->follows == FIELD_REFUND;
         payment->legs_count = payment->amounts_given ? 1 : 0;
         payment->legs[0].amount = 7;
         break;
@@ -399,6 +416,10 @@ void model_payment_vary(struct model_world *world, struct model_payment *payment
         }
     }
     extras_fit(payment);
+    payment->short_form =
+        payment->short_form ||
+        (payment->use_expiring && payment->legs_count == 1 && !model_one_in(world, 8));
+    cards_fit(payment);
 }
 
 /* An id that was sent before: applied, refused, in flight or lost. */
@@ -412,10 +433,18 @@ static struct model_payment *payment_again(struct model_world *world)
     return copy;
 }
 
+static bool draws_card(struct model_world *world)
+{
+    return world->model.level >= 5 && model_below(world, 100) < world->cards_percent;
+}
+
 struct model_command model_random_payment(struct model_world *world)
 {
     world->operations++;
     const bool again = world->next_id > 0 && model_one_in(world, 8);
+    if (!again && draws_card(world)) {
+        return model_random_card_payment(world);
+    }
     const bool refund = world->next_id > 0 && model_one_in(world, 8);
     struct model_command command = {.kind = COMMAND_PAYMENT,
                                     .payment = again    ? payment_again(world)
@@ -482,7 +511,7 @@ static struct model_command random_other(struct model_world *world)
 {
     if (model_one_in(world, 3)) {
         /* The last account and the last currency never come to be. */
-        return model_account_command(world, (int)model_below(world, MODEL_ACCOUNTS - 1));
+        return model_account_command(world, (int)model_below(world, MODEL_ORDINARY - 1));
     }
     if (model_one_in(world, 10)) {
         return (struct model_command){.kind = COMMAND_CURRENCY_CREATE,
@@ -503,7 +532,8 @@ static struct model_command random_other(struct model_world *world)
 
 struct model_command model_random_command(struct model_world *world)
 {
-    const uint64_t level = world->operations > OPERATIONS_BELOW_LEVEL_4   ? 4
+    const uint64_t level = world->operations > OPERATIONS_BELOW_LEVEL_5   ? 5
+                           : world->operations > OPERATIONS_BELOW_LEVEL_4 ? 4
                            : world->operations > OPERATIONS_BELOW_LEVEL_3 ? 3
                            : world->operations > OPERATIONS_AT_LEVEL_1    ? 2
                                                                           : 1;
@@ -520,6 +550,9 @@ struct model_command model_random_command(struct model_world *world)
             model_random_sender(world, &erase);
         }
         return erase;
+    }
+    if (draws_card(world) && model_one_in(world, 8)) {
+        return model_random_card_change(world);
     }
     if (model_one_in(world, 40)) {
         return model_random_rule(world);

@@ -19,6 +19,9 @@ static struct model_grant random_grant(struct model_world *world, bool is_rule)
     grant.restores_unapproved = model->level >= 4 && model_one_in(world, 2);
     grant.exempt_forced = model->level >= 3 && is_rule && model_one_in(world, 2);
     grant.tier = is_rule ? model_random_tier(world) : 0;
+    grant.counts_forced = model->level >= 5 && is_rule && model_one_in(world, 2);
+    grant.counts_all_tiers =
+        model->level >= 5 && is_rule && model_one_in(world, grant.tier != 0 ? 2 : 40);
     if (!is_rule) {
         const uint64_t made = model_below(world, (uint64_t)model->users.made_count + 1);
         grant.holder = model->users.made[made % MODEL_USERS];
@@ -36,7 +39,7 @@ struct model_command model_random_rule(struct model_world *world)
     const bool ends = model_below(world, 60) < (uint64_t)rules->standing_count + 10;
     if (rules->standing_count > 0 && (ends || model_one_in(world, 3))) {
         const int id = rules->standing[model_below(world, (uint64_t)rules->standing_count)];
-        command.grant = rules->by_id[id].grant;
+        command.grant = rules->by_id[id].first;
     }
     if (model_one_in(world, 10)) {
         command.grant.id = (int)model_below(world, (uint64_t)rules->ids_end + 1) % MODEL_RULES;

@@ -90,6 +90,9 @@ struct model_command model_random_change(struct model_world *world)
     if (change->has_may && world->model.level >= 4 && model_one_in(world, 2)) {
         change->may = (uint8_t)(MAY_PERIOD | (model_one_in(world, 2) ? change->may : 0));
     }
+    if (change->has_may && world->model.level >= 5) {
+        change->may |= (uint8_t)(model_below(world, 4) * MAY_FORCE_PAY);
+    }
     if (creates && user->exists && !model_one_in(world, 4)) {
         *change = user->first;
     }

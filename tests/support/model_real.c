@@ -5,8 +5,36 @@
 
 #include <string.h>
 
-static void real_payment(const struct model_payment *payment, enum payment_step step,
-                         struct command *command)
+struct uuid model_uuid(const struct model *model, uint64_t id)
+{
+    return id < model->ids_max ? uuid_of(id + 1) : model->expiries[id - model->ids_max].id;
+}
+
+bool model_is_own(const struct command *command)
+{
+    return command->kind == COMMAND_PAYMENT &&
+           (command->payment.kind == KIND_END || command->payment.kind == KIND_EXPIRY);
+}
+
+enum code model_run_own(struct model *model, const struct payment *own, uint64_t term,
+                        int64_t time_ns)
+{
+    if (own->kind == KIND_END) {
+        const struct uuid hold = uuid_of(model_end(model, time_ns, 0) + 1);
+        assert_true(uuid_equal(&own->original, &hold));
+        return CODE_OK;
+    }
+    const int account = model_due(model, time_ns);
+    if (account == MODEL_NONE) {
+        fail_msg("an expiry at seq %llu, where none is due", (unsigned long long)model->seq + 1);
+    }
+    const struct model_record *kept = model_expire(model, account, &own->id, term, time_ns);
+    assert_true(own->legs_count == 2 && own->legs[0].amount == kept->payment->legs[0].amount);
+    return kept->outcome.code;
+}
+
+static void real_payment(const struct model *model, const struct model_payment *payment,
+                         enum payment_step step, struct command *command)
 {
     struct payment *real = &command->payment;
     real->id = uuid_of(payment->id + 1);
@@ -31,6 +59,8 @@ static void real_payment(const struct model_payment *payment, enum payment_step 
     real->hold_seconds = payment->hold_seconds;
     real->legs_count = payment->legs_count;
     real->keep = payment->keep;
+    real->force = payment->force;
+    real->use_expiring = payment->use_expiring;
     real->up_to = model_is_sweep(payment);
     real->has_total = payment->total != 0;
     real->total = payment->total;
@@ -41,12 +71,12 @@ static void real_payment(const struct model_payment *payment, enum payment_step 
         real->kind = payment->follows == FIELD_REFUND    ? KIND_REFUND
                      : payment->follows == FIELD_CAPTURE ? KIND_CAPTURE
                      : payment->follows == FIELD_RAISE   ? KIND_RAISE
+                     : payment->follows == FIELD_LOWER   ? KIND_LOWER
                                                          : KIND_RELEASE;
-        real->force = payment->force;
         real->all_captures = payment->all_captures;
         real->extends = payment->extend_seconds != 0;
         real->hold_seconds = payment->extend_seconds;
-        real->original = uuid_of(payment->original);
+        real->original = model_uuid(model, payment->original - 1);
         real->has_amounts = payment->amounts_given;
         for (uint32_t i = 0; i < payment->legs_count; i++) {
             real->legs[i].amount = payment->legs[i].amount;
@@ -151,6 +181,8 @@ static struct rule_create real_grant(const struct model_grant *grant)
         .restores = grant->restores,
         .restores_unapproved = grant->restores_unapproved,
         .exempt_forced = grant->exempt_forced,
+        .counts_forced = grant->counts_forced,
+        .counts_all_tiers = grant->counts_all_tiers,
         .has_tier = grant->tier != 0,
         .tier = text_of(model_tier(grant->tier)),
         .approvers = approvers,
@@ -160,6 +192,74 @@ static struct rule_create real_grant(const struct model_grant *grant)
         .within_seconds = grant->within_seconds,
         .has_until = grant->until_ns != 0,
         .until_ns = grant->until_ns};
+}
+
+static struct rule_update real_rule_update(const struct model_grant *grant)
+{
+    return (struct rule_update){.id = text_of(model_rule_name(grant->id)),
+                                .has_max = grant->has_max,
+                                .max = grant->has_max ? grant->max : 0,
+                                .has_until = grant->until_ns != 0,
+                                .until_ns = grant->until_ns,
+                                .has_counts_forced = grant->has_counts_forced,
+                                .counts_forced = grant->has_counts_forced && grant->counts_forced,
+                                .has_if_seq = grant->has_if_seq,
+                                .if_seq = grant->has_if_seq ? grant->if_seq : 0};
+}
+
+struct model_grant model_grant_update(int id, const struct rule_update *update)
+{
+    return (struct model_grant){.id = id,
+                                .has_max = update->has_max,
+                                .max = update->max,
+                                .until_ns = update->has_until ? update->until_ns : 0,
+                                .has_counts_forced = update->has_counts_forced,
+                                .counts_forced = update->counts_forced,
+                                .has_if_seq = update->has_if_seq,
+                                .if_seq = update->if_seq};
+}
+
+static void real_open(const struct model_command *command, struct command *real)
+{
+    real->account_open = (struct account_open){
+        .id = text_of(model_account_name(command->account)),
+        .currency = {.text = text_of(model_currency_name(command->currency))},
+        .debit_normal = command->debit_normal,
+        .tier = text_of(model_tier(command->tier)),
+        .has_metadata = command->metadata != 0,
+        .metadata = text_of(model_metadata(command->metadata)),
+        .overdraft = {.kind = command->unlimited ? OVERDRAFT_UNLIMITED : OVERDRAFT_LIMIT,
+                      .limit = command->unlimited ? 0 : command->limit}};
+    if (command->credit.expires_ns != 0) {
+        struct account_open *open = &real->account_open;
+        open->main.text = text_of(model_account_name(command->credit.main));
+        open->pays = text_of(model_pays_name(command->credit.pays));
+        open->has_expires_at = true;
+        open->expires_at_ns = command->credit.expires_ns;
+        open->expires_to.text = text_of(model_account_name(command->credit.expires_to));
+    }
+}
+
+static void real_update(const struct model_command *command, struct command *real)
+{
+    real->account_update =
+        (struct account_update){.account = {.text = text_of(model_account_name(command->account))},
+                                .has_state = command->has_state,
+                                .has_tier = command->tier != 0,
+                                .tier = text_of(model_tier(command->tier)),
+                                .has_overdraft = command->has_overdraft,
+                                .has_if_seq = command->has_if_seq,
+                                .has_metadata = command->metadata != 0,
+                                .metadata = text_of(model_metadata(command->metadata)),
+                                .state = command->has_state ? (uint8_t)command->state : 0,
+                                .if_seq = command->has_if_seq ? command->if_seq : 0};
+    if (command->has_overdraft) {
+        real->account_update.overdraft =
+            (struct overdraft){.kind = command->unlimited ? OVERDRAFT_UNLIMITED : OVERDRAFT_LIMIT,
+                               .limit = command->unlimited ? 0 : command->limit};
+    }
+    real->account_update.has_expires_at = command->credit.expires_ns != 0;
+    real->account_update.expires_at_ns = command->credit.expires_ns;
 }
 
 void model_real_command(const struct model *model, const struct model_command *command,
@@ -175,33 +275,10 @@ void model_real_command(const struct model *model, const struct model_command *c
                                      .scale = (uint8_t)command->scale};
         break;
     case COMMAND_ACCOUNT_OPEN:
-        real->account_open = (struct account_open){
-            .id = text_of(model_account_name(command->account)),
-            .currency = {.text = text_of(model_currency_name(command->currency))},
-            .debit_normal = command->debit_normal,
-            .tier = text_of(model_tier(command->tier)),
-            .has_metadata = command->metadata != 0,
-            .metadata = text_of(model_metadata(command->metadata)),
-            .overdraft = {.kind = command->unlimited ? OVERDRAFT_UNLIMITED : OVERDRAFT_LIMIT,
-                          .limit = command->unlimited ? 0 : command->limit}};
+        real_open(command, real);
         break;
     case COMMAND_ACCOUNT_UPDATE:
-        real->account_update = (struct account_update){
-            .account = {.text = text_of(model_account_name(command->account))},
-            .has_state = command->has_state,
-            .has_tier = command->tier != 0,
-            .tier = text_of(model_tier(command->tier)),
-            .has_overdraft = command->has_overdraft,
-            .has_if_seq = command->has_if_seq,
-            .has_metadata = command->metadata != 0,
-            .metadata = text_of(model_metadata(command->metadata)),
-            .state = command->has_state ? (uint8_t)command->state : 0,
-            .if_seq = command->has_if_seq ? command->if_seq : 0};
-        if (command->has_overdraft) {
-            real->account_update.overdraft = (struct overdraft){
-                .kind = command->unlimited ? OVERDRAFT_UNLIMITED : OVERDRAFT_LIMIT,
-                .limit = command->unlimited ? 0 : command->limit};
-        }
+        real_update(command, real);
         break;
     case COMMAND_LEVEL_RAISE:
         real->level_raise.to = command->level;
@@ -210,7 +287,7 @@ void model_real_command(const struct model *model, const struct model_command *c
         real->metadata_erase = command->erase;
         break;
     case COMMAND_PAYMENT:
-        real_payment(command->payment, command->step, real);
+        real_payment(model, command->payment, command->step, real);
         break;
     case COMMAND_USER_CREATE:
     case COMMAND_USER_UPDATE:
@@ -226,6 +303,10 @@ void model_real_command(const struct model *model, const struct model_command *c
     case COMMAND_MANDATE_END:
     case COMMAND_RULE_END:
         real->rule_end.id = text_of(model_rule_name(command->grant.id));
+        break;
+    case COMMAND_MANDATE_UPDATE:
+    case COMMAND_RULE_UPDATE:
+        real->rule_update = real_rule_update(&command->grant);
         break;
     case COMMAND_PERIOD_SET:
         real->period_set = command->period;

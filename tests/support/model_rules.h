@@ -9,7 +9,7 @@
 
 enum { MODEL_RULES = 4000, MODEL_WAIT_RULES = 2 };
 
-/* As it is asked for; an end has only the id. */
+/* As it is asked for; an end has only the id, and an update what it changes. */
 struct model_grant {
     int id;
     int holder;        /* index of a user; MODEL_NONE: it is a rule */
@@ -18,7 +18,9 @@ struct model_grant {
     u128 max;
     enum period per;
     int64_t until_ns; /* 0: not given */
-    bool restores, restores_unapproved, exempt_forced;
+    bool restores, restores_unapproved, exempt_forced, counts_forced, counts_all_tiers;
+    bool has_max, has_counts_forced, has_if_seq; /* of an update */
+    uint64_t if_seq;
     int tier;           /* 0: not given; else as in model_tier */
     uint32_t approvers; /* a set of users as in model_wait; 0: the limit refuses */
     uint32_t need, within_seconds;
@@ -33,7 +35,8 @@ struct model_spent {
 };
 
 struct model_rule {
-    struct model_grant grant;
+    struct model_grant grant, first; /* as it is now, and as it was made */
+    uint64_t changed_seq;
     int lender; /* 1 + index of the payer who gave it; 0: none did */
     bool ended;
     bool swept;         /* its time was past when another of its holder was made or ended */

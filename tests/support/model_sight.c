@@ -39,8 +39,11 @@ static void follower_note(const struct model *model, const struct model_command 
         (payment->follows == FIELD_REFUND && !payment->all_captures ? first->is_refundable
                                                                     : first->is_hold) &&
         (!payment->amounts_given || payment->legs_count == first->legs_count ||
-         model_divides(model, payment, first->legs_count, first->has_one_payer));
+         model_divides(model, payment, first));
     kept->has_one_payer = first->has_one_payer;
+    kept->has_one_payee = first->has_one_payee;
+    kept->use_expiring = first->use_expiring;
+    kept->last_leg = first->last_leg;
     kept->accounts = fits ? first->accounts : 0;
     kept->legs_count = fits ? first->legs_count : 0;
 }
@@ -60,6 +63,9 @@ void model_sight_note(struct model *model, const struct model_command *command)
     }
     kept->accounts = 0;
     kept->has_one_payer = model_has_one_payer(payment->legs, payment->legs_count);
+    kept->has_one_payee = model_has_one_payee(payment->legs, payment->legs_count);
+    kept->use_expiring = payment->use_expiring;
+    kept->last_leg = (uint64_t)1 << payment->legs[0].debit | (uint64_t)1 << payment->legs[0].credit;
     kept->legs_count = payment->legs_count;
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const struct model_leg *leg = &payment->legs[i];
@@ -67,6 +73,21 @@ void model_sight_note(struct model *model, const struct model_command *command)
         if (!model->books.accounts[leg->debit].exists ||
             !model->books.accounts[leg->credit].exists) {
             kept->legs_count = 0;
+        }
+    }
+}
+
+void model_sight_legs(struct model *model, const struct model_payment *whole, bool only_last)
+{
+    struct model_record *kept = &model->records[whole->id];
+    if (only_last) {
+        kept->accounts = kept->last_leg;
+        kept->legs_count = kept->legs_count > 0 ? 1 : 0;
+    } else if (whole->original == 0) {
+        kept->legs_count = whole->legs_count;
+        kept->has_one_payer = whole->legs_count == 1;
+        for (uint32_t i = 0; i < whole->legs_count; i++) {
+            kept->accounts |= (uint64_t)1 << whole->legs[i].debit;
         }
     }
 }
@@ -85,6 +106,7 @@ void model_veil(const struct model *model, const struct model_command *command,
         }
     }
     outcome->rows_count = kept;
+    outcome->has_expiring = outcome->has_expiring && (seen >> outcome->main & 1) != 0;
     const bool his_limit = outcome->code == CODE_LIMIT_EXCEEDED &&
                            model->records[command->payment->id].sender == command->sender;
     if (outcome->code == CODE_CONDITION_FAILED && (outcome->about & ~seen) != 0) {

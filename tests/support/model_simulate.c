@@ -13,7 +13,7 @@ static bool starts_with_expiry(struct reader items)
     struct entry_item item;
     return reader_left(&items) > 0 && entry_item_read(&items, &item) == STATUS_OK &&
            item.kind == ENTRY_ITEM_COMMAND && command_read(&items, &command, NULL) == STATUS_OK &&
-           command.kind == COMMAND_PAYMENT && command.payment.kind == KIND_END;
+           model_is_own(&command);
 }
 
 struct call *model_simulate(struct model_world *world, const struct model_flight *flight)
@@ -45,19 +45,22 @@ struct call *model_simulate(struct model_world *world, const struct model_flight
     return call;
 }
 
-/* Whether the payment would lower an account that its sender cannot read. */
+/* Whether the payment would lower an account that its sender cannot read. Credit that the ledger
+ * chose counts as its main account. */
 static bool lowers_unseen(const struct model *model, uint64_t seen,
-                          const struct model_command *command, const struct model_leg *legs,
-                          uint32_t count)
+                          const struct model_posted *posted)
 {
-    const enum field follows = command->payment->follows;
+    const enum field follows = posted->follows;
+    const struct model_account *accounts = model->books.accounts;
     bool lowers = false;
-    for (uint32_t i = 0; i < count && follows != FIELD_RELEASE; i++) {
-        const struct model_account *accounts = model->books.accounts;
-        const uint64_t lowered = (uint64_t)!accounts[legs[i].debit].debit_normal << legs[i].debit |
-                                 (uint64_t)accounts[legs[i].credit].debit_normal << legs[i].credit;
-        lowers =
-            lowers || ((lowered & ~seen) != 0 && (follows == FIELD_NONE || legs[i].amount > 0));
+    for (uint32_t i = 0;
+         i < posted->legs_count && follows != FIELD_RELEASE && follows != FIELD_LOWER; i++) {
+        const struct model_leg *leg =
+            &posted->legs[posted->use_expiring ? posted->legs_count - 1 : i];
+        const uint64_t lowered = (uint64_t)!accounts[leg->debit].debit_normal << leg->debit |
+                                 (uint64_t)accounts[leg->credit].debit_normal << leg->credit;
+        lowers = lowers ||
+                 ((lowered & ~seen) != 0 && (follows == FIELD_NONE || posted->legs[i].amount > 0));
     }
     return lowers;
 }
@@ -74,14 +77,13 @@ static bool item_compare(struct model_world *world, uint64_t seen,
     const bool is_new = expected->code == CODE_OK && !expected->replayed;
     const bool withheld = outcome.code == CODE_NOT_ALLOWED && seen != UINT64_MAX;
     if (is_new) {
-        assert_int_equal(withheld, lowers_unseen(&world->model, seen, command, posted->legs,
-                                                 posted->legs_count));
+        assert_int_equal(withheld, lowers_unseen(&world->model, seen, posted));
     }
     if (withheld) {
         return true;
     }
     outcome.term = expected->term; /* a simulation has that of the state */
-    model_compare_outcome(command, expected, &outcome);
+    model_compare_outcome(&world->model, command, expected, &outcome);
     if (outcome.code == CODE_OK) {
         check_ok(payment_read(reader, &shown));
         assert_int_equal(shown.legs_count, posted->legs_count);

@@ -75,7 +75,16 @@ static bool has_account(const struct model_user *user, int account)
 static bool pays(const struct model_user *user, const struct model_command *command)
 {
     return command->kind == COMMAND_PAYMENT &&
-           (!command->payment->force || (user->may & MAY_FORCE) != 0);
+           (!command->payment->force ||
+            (user->may & (command->payment->follows == FIELD_REFUND ? MAY_FORCE : MAY_FORCE_PAY)) !=
+                0);
+}
+
+static bool manages(const struct model_user *user, int account, const struct model_credit *credit)
+{
+    return (user->may & MAY_EXPIRE) != 0 && has_account(user, account) &&
+           (credit->expires_ns == 0 ||
+            (has_account(user, credit->main) && has_account(user, credit->expires_to)));
 }
 
 static bool may_set_state(const struct model_user *user, enum account_state from,
@@ -95,13 +104,18 @@ static bool payer_may(const struct model *model, const struct model_user *user,
     const bool sets_tier = (user->may & MAY_TIER) != 0;
     if (command->kind == COMMAND_ACCOUNT_UPDATE) {
         const enum account_state state = model->books.accounts[command->account].state;
-        return (command->metadata != 0 || command->has_state || command->tier != 0) &&
+        const bool moves = command->credit.expires_ns != 0;
+        return (command->metadata != 0 || command->has_state || command->tier != 0 || moves) &&
+               (!moves ||
+                manages(user, command->account, &model->books.accounts[command->account].credit)) &&
                (!command->has_state || may_set_state(user, state, command->state)) &&
                (command->tier == 0 || sets_tier) && !command->has_overdraft &&
                has_account(user, command->account);
     }
     return pays(user, command) ||
            (command->kind == COMMAND_ACCOUNT_OPEN &&
+            (command->credit.expires_ns == 0 ||
+             manages(user, command->account, &command->credit)) &&
             (command->tier <= MODEL_TIER_EMPTY || sets_tier) && !command->debit_normal &&
             !command->unlimited && command->limit == 0 && has_account(user, command->account));
 }
@@ -133,7 +147,7 @@ static bool operator_may(const struct model *model, const struct model_command *
     }
     if (command->kind == COMMAND_ACCOUNT_UPDATE) {
         return command->has_state && command->state == ACCOUNT_FROZEN && !command->has_overdraft &&
-               command->metadata == 0 && command->tier == 0 &&
+               command->metadata == 0 && command->tier == 0 && command->credit.expires_ns == 0 &&
                model->books.accounts[command->account].state != ACCOUNT_CLOSED;
     }
     return command->kind == COMMAND_LEVEL_RAISE;
@@ -187,20 +201,58 @@ static const struct model_user *bound(const struct model *model,
     return user == NULL || user->role == ROLE_ADMIN ? NULL : user;
 }
 
+bool model_is_unbound(const struct model *model, int sender)
+{
+    return bound(model, &(struct model_command){.sender = sender}) == NULL;
+}
+
 uint64_t model_forced(const struct model *model, const struct model_command *command)
 {
     const struct model_user *user = bound(model, command);
     return !command->payment->force ? 0 : user == NULL ? UINT64_MAX : user->accounts;
 }
 
-bool model_may_pay(const struct model *model, const struct model_command *command,
-                   const struct model_payment *whole, struct model_outcome *outcome)
+static bool refuse_side(const struct model_payment *whole, enum field side, uint32_t leg,
+                        struct model_outcome *outcome)
+{
+    return model_refuse(outcome, CODE_NOT_ALLOWED,
+                        whole->follows != FIELD_NONE ? whole->follows : side, leg);
+}
+
+/* An expiring account that the ledger did not choose needs the permission `expire`. */
+static bool may_name(const struct model *model, const struct model_user *user,
+                     const struct model_payment *whole, struct model_outcome *outcome)
+{
+    for (uint32_t side = 0; side < 2 * whole->legs_count; side++) {
+        const struct model_leg *leg = &whole->legs[side / 2];
+        const int index = side % 2 == 0 ? leg->debit : leg->credit;
+        const struct model_account *account = &model->books.accounts[index];
+        const bool needs = whole->follows == FIELD_REFUND ? side % 2 == 0 && leg->amount > 0
+                           : whole->follows == FIELD_CAPTURE
+                               ? whole->force
+                               : whole->follows != FIELD_RELEASE && whole->follows != FIELD_LOWER &&
+                                     (leg->amount > 0 || whole->extend_seconds != 0);
+        if (needs && model_is_expiring(account) && !manages(user, index, &account->credit)) {
+            return refuse_side(whole, side % 2 == 0 ? FIELD_DEBIT : FIELD_CREDIT, side / 2,
+                               outcome);
+        }
+    }
+    return true;
+}
+
+static bool may_pay_legs(const struct model *model, const struct model_command *command,
+                         const struct model_payment *whole, struct model_outcome *outcome)
 {
     const struct model_user *user = bound(model, command);
-    if (user == NULL) {
-        return true;
+    const bool frees = whole->follows == FIELD_RELEASE || whole->follows == FIELD_LOWER;
+    const bool ends_hold = whole->follows == FIELD_CAPTURE || frees;
+    for (uint32_t i = 0; whole->force && whole->follows != FIELD_REFUND && i < whole->legs_count;
+         i++) {
+        const enum field field = model_own_lack(model, command->sender, &whole->legs[i]);
+        if (field != FIELD_NONE) {
+            return refuse_side(whole, field, i, outcome);
+        }
     }
-    const bool ends_hold = whole->follows == FIELD_CAPTURE || whole->follows == FIELD_RELEASE;
     bool is_payee = ends_hold && user->role == ROLE_PAY;
     for (uint32_t i = 0; i < whole->legs_count; i++) {
         is_payee = is_payee && has_account(user, whole->legs[i].credit);
@@ -208,12 +260,12 @@ bool model_may_pay(const struct model *model, const struct model_command *comman
     if (is_payee) {
         return true;
     }
-    if (whole->follows == FIELD_RELEASE) {
+    if (frees) {
         uint32_t leg = 0;
         while (user->role == ROLE_PAY && has_account(user, whole->legs[leg].credit)) {
             leg++;
         }
-        return model_refuse(outcome, CODE_NOT_ALLOWED, FIELD_RELEASE, leg);
+        return model_refuse(outcome, CODE_NOT_ALLOWED, whole->follows, leg);
     }
     for (uint32_t i = 0; whole->force && i < whole->legs_count; i++) {
         if (whole->legs[i].amount > 0 && !has_account(user, whole->legs[i].debit)) {
@@ -232,17 +284,29 @@ bool model_may_pay(const struct model *model, const struct model_command *comman
         }
         const enum field field = model_leg_lack(model, command->sender, leg, outcome->time_ns);
         if (field != FIELD_NONE) {
-            return model_refuse(outcome, CODE_NOT_ALLOWED,
-                                whole->follows != FIELD_NONE ? whole->follows : field, i);
+            return refuse_side(whole, field, i, outcome);
         }
     }
-    for (uint32_t i = 0; ends_hold && i < whole->legs_count; i++) {
+    for (uint32_t i = 0; ends_hold && !whole->is_late && i < whole->legs_count; i++) {
         if (whole->legs[i].amount < left[i].amount &&
             !model_takes_less(model, command->sender, &whole->legs[i], outcome->time_ns)) {
             return model_refuse(outcome, CODE_NOT_ALLOWED, FIELD_CAPTURE, i);
         }
     }
     return true;
+}
+
+bool model_may_pay(const struct model *model, const struct model_command *command,
+                   const struct model_payment *whole, struct model_outcome *outcome)
+{
+    const struct model_user *user = bound(model, command);
+    struct model_payment as_main;
+    if (user == NULL) {
+        return true;
+    }
+    model_as_main(whole, &as_main);
+    return may_name(model, user, &as_main, outcome) &&
+           may_pay_legs(model, command, &as_main, outcome);
 }
 
 /* ---- what commands do ----------------------------------------------------------------------- */

@@ -57,7 +57,8 @@ struct model_world {
     uint64_t ids_max;
     struct model_payment **made; /* all of them, to be freed: the model borrows them */
     uint64_t made_count, made_capacity;
-    uint64_t operations; /* payments that were asked for */
+    uint32_t cards_percent; /* of the commands at level 5 come from model_random_cards.c */
+    uint64_t operations;    /* payments that were asked for */
     uint64_t compared, simulated, lost, unknown, restarts;
     uint64_t ended; /* holds, by themselves */
     uint64_t by_code[CODE_VALUE_MAX + 1];
@@ -66,6 +67,11 @@ struct model_world {
 
 /* ---- model_real.c -------------------------------------------------------------------------- */
 
+struct uuid model_uuid(const struct model *model, uint64_t id);
+/* The ledger's own payment in the log, the end of a hold or an expiry, must be the model's next
+ * one, and the model runs it. Returns its code. */
+enum code model_run_own(struct model *model, const struct payment *own, uint64_t term,
+                        int64_t time_ns);
 void model_real_command(const struct model *model, const struct model_command *command,
                         struct command *real);
 
@@ -95,10 +101,36 @@ struct model_command model_random_change(struct model_world *world);
 /* The making or the end of a mandate or rule, with its sender (model_random_rules.c). */
 struct model_command model_random_rule(struct model_world *world);
 
+/* ---- model_random_cards.c ------------------------------------------------------------------ */
+
+/* The users that these commands mostly come from, if a test creates them. */
+enum { MODEL_CARD_USERS = 6 };
+struct model_command model_card_user(int user);
+struct model_command model_random_card_payment(struct model_world *world);
+/* Of an account, a mandate or a rule. */
+struct model_command model_random_card_change(struct model_world *world);
+
+/* ---- model_engine.c ------------------------------------------------------------------------ */
+
+/* A world with a follower, and a store that drains its runs and folds its change log often. */
+void model_engine_open(struct model_world *world, uint64_t ids_max);
+/* Compares whatever there is to see, and all that was. Then scrubs and rebuilds both ledgers. */
+void model_engine_close(struct model_world *world);
+void model_submit(struct model_world *world, enum request_mode mode,
+                  const struct model_command *commands, uint32_t count);
+/* Some random requests; then perhaps an entry is made, one is applied, or the epoch ends. */
+void model_step(struct model_world *world);
+/* More than one entry takes: a batch goes on in the next one, and may be cut in two by an epoch. */
+void model_burst(struct model_world *world);
+/* Ends the epoch with entries in flight, and sometimes crashes the leader. */
+void model_new_epoch(struct model_world *world);
+/* Applies all that waits. */
+void model_settle(struct model_world *world);
+
 /* ---- model_compare.c ----------------------------------------------------------------------- */
 
 const char *model_code_name(enum code code);
-void model_compare_outcome(const struct model_command *command,
+void model_compare_outcome(const struct model *model, const struct model_command *command,
                            const struct model_outcome *expected, const struct outcome *outcome);
 void model_compare_answer(struct model_world *world, const struct model_trial *trial);
 void model_compare_totals(struct model_world *world, struct driver *driver);

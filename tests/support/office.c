@@ -26,8 +26,9 @@ static enum code run(struct office *office, struct model_command command, int64_
 
 /* ---- the opening ---------------------------------------------------------------------------- */
 
-static struct model_command user_of(int user, bool is_level_3)
+static struct model_command user_of(int user, uint64_t level)
 {
+    const uint8_t may = (level >= 3 ? 2 * MAY_TIER - 1 : 0) | (level >= 5 ? MAY_FORCE_PAY : 0);
     const bool is_clerk = user == OFFICE_CLERK;
     return (struct model_command){.kind = COMMAND_USER_CREATE,
                                   .sender = user == OFFICE_BOT ? OFFICE_CLERK : 0,
@@ -36,7 +37,7 @@ static struct model_command user_of(int user, bool is_level_3)
                                              .role = is_clerk ? ROLE_PAY : ROLE_READ,
                                              .has_accounts = is_clerk,
                                              .accounts = 1U << OFFICE_SELLER | 1U << OFFICE_SHOP,
-                                             .may = is_clerk && is_level_3 ? 2 * MAY_TIER - 1 : 0,
+                                             .may = is_clerk ? may : 0,
                                              .has_key = true,
                                              .key = user}};
 }
@@ -79,7 +80,7 @@ static struct model_command opening(int index, uint64_t level)
             .kind = COMMAND_ACCOUNT_OPEN, .account = index, .limit = OVERDRAFT};
     }
     if (index < MANDATES_AT) {
-        return index < RULES_AT ? user_of(index - USERS_AT + 1, level >= 3)
+        return index < RULES_AT ? user_of(index - USERS_AT + 1, level)
                                 : rule_of(index == RULES_AT, level);
     }
     return (struct model_command){
@@ -193,11 +194,64 @@ static void plain_draw(uint64_t *random, bool by_clerk, struct model_payment *on
     }
 }
 
+static int credits_end(const struct office *office)
+{
+    int end = OFFICE_FIRST_CREDIT;
+    while (end < OFFICE_ACCOUNTS - 1 && office->model.books.accounts[end].exists) {
+        end++;
+    }
+    return end;
+}
+
+/* Turns some payments into those of level 5. Grants come without a key. */
+static void cards_draw(const struct office *office, uint64_t random, int *sender,
+                       struct model_payment *one)
+{
+    if (one->follows == FIELD_CAPTURE) {
+        one->force = below(&random, 2) == 0;
+        one->legs[0].amount *= one->force ? 4 : 1;
+    } else if (one->follows == FIELD_RAISE && below(&random, 2) == 0) {
+        one->follows = FIELD_LOWER;
+        one->legs_count = 1;
+    } else if (one->follows == FIELD_RAISE && office->payments[one->original - 1].use_expiring) {
+        one->legs_count = 1;
+    } else if (one->follows == FIELD_NONE && below(&random, 4) != 0) {
+        one->legs_count = 1;
+        one->legs[0].up_to = false;
+        one->force = *sender == OFFICE_CLERK && one->hold_seconds == 0 && below(&random, 3) == 0;
+        one->use_expiring = below(&random, 3) != 0;
+        one->legs[0].debit = one->use_expiring ? OFFICE_SELLER : OFFICE_SHOP;
+        one->legs[0].credit =
+            one->use_expiring ? OFFICE_SHOP : credits_end(office) - 1 - (int)below(&random, 2);
+        *sender = one->use_expiring ? *sender : 0;
+    }
+}
+
+static struct model_command card_change_draw(const struct office *office, uint64_t *random,
+                                             int64_t time_ns)
+{
+    if (below(random, 2) == 0) {
+        const bool is_each = below(random, 2) == 0;
+        return (struct model_command){
+            .kind = COMMAND_RULE_UPDATE,
+            .grant = {.id = is_each ? OFFICE_RULE_EACH : OFFICE_RULE_TOTAL,
+                      .has_max = true,
+                      .max = is_each ? 100 + 20 * below(random, 2) : 1000 * below(random, 6),
+                      .has_counts_forced = true,
+                      .counts_forced = below(random, 2) == 0}};
+    }
+    return (struct model_command){.kind = COMMAND_ACCOUNT_OPEN,
+                                  .account = credits_end(office),
+                                  .credit = {time_ns + (int64_t)(1 + below(random, 8)) * SECOND_NS,
+                                             OFFICE_SELLER, MODEL_PAYS_ANY, OFFICE_SHOP}};
+}
+
 static uint32_t payment_draw(struct office *office, uint64_t *random, int64_t time_ns)
 {
     static const int senders[] = {OFFICE_CLERK, OFFICE_CLERK, OFFICE_CLERK, OFFICE_FRIEND,
                                   OFFICE_BOT};
     static const u128 amounts[] = {7, 100, 101, 150, 300, 700};
+    const uint64_t more_random = *random * UINT64_C(0x9e3779b97f4a7c15) >> 32;
     const uint32_t id = office->count + 1;
     assert(id < OFFICE_PAYMENTS_MAX);
     struct model_payment *one = &office->payments[id];
@@ -211,6 +265,9 @@ static uint32_t payment_draw(struct office *office, uint64_t *random, int64_t ti
         linked_draw(office, random, one);
     } else {
         plain_draw(random, by_clerk, one);
+    }
+    if (office->model.level >= 5) {
+        cards_draw(office, more_random, &office->senders[id], one);
     }
     one->short_form = one->legs_count == 1;
     return ++office->count;
@@ -231,6 +288,8 @@ struct command office_draw(struct office *office, uint64_t random, int64_t time_
         command = (struct model_command){
             .kind = COMMAND_USER_UPDATE,
             .change = {.user = user - 1, .has_frozen = true, .frozen = frozen}};
+    } else if (what >= 97 && office->model.level >= 5) {
+        command = card_change_draw(office, &random, time_ns);
     } else if (what < 35) {
         const int tier = frozen ? TIER_GOLD : MODEL_TIER_EMPTY;
         command = (struct model_command){.kind = COMMAND_ACCOUNT_UPDATE,
@@ -278,7 +337,19 @@ enum code office_run(struct office *office, const struct command *command, int64
                      bool *recorded)
 {
     struct model_command same = {.kind = command->kind, .sender = (int)command->sender.user};
-    if (command->kind == COMMAND_USER_UPDATE) {
+    if (model_is_own(command)) {
+        *recorded = true;
+        return model_run_own(&office->model, &command->payment, 1, time_ns);
+    }
+    if (command->kind == COMMAND_ACCOUNT_OPEN) {
+        const struct account_open *open = &command->account_open;
+        same.account = index_of(&(struct ref){.text = open->id}, model_account_name, 0);
+        same.credit =
+            (struct model_credit){open->expires_at_ns, OFFICE_SELLER, MODEL_PAYS_ANY, OFFICE_SHOP};
+    } else if (command->kind == COMMAND_RULE_UPDATE) {
+        const int id = index_of(&(struct ref){.text = command->rule_update.id}, model_rule_name, 0);
+        same.grant = model_grant_update(id, &command->rule_update);
+    } else if (command->kind == COMMAND_USER_UPDATE) {
         same.change.user = index_of(&command->user_update.user, model_user_name, 0);
         same.change.has_frozen = true;
         same.change.frozen = command->user_update.frozen;

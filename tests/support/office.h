@@ -7,6 +7,8 @@
  * one within 2 s above a total of 1500 from either account. Holds never expire.
  * From feature level 3 the clerk has every `may`, both rules restore, and EACH exempts forced
  * refunds and applies only while seller has no tier.
+ * From level 5 seller has expiring credit, which shop grants and gets back. Payments are also
+ * forced, holds are lowered, and both rules change.
  */
 #ifndef TESTS_SUPPORT_OFFICE_H
 #define TESTS_SUPPORT_OFFICE_H
@@ -14,7 +16,7 @@
 #include "tests/support/model.h"
 
 /* The ledger's numbers. In the model an account has the same index, and a user one less. */
-enum { OFFICE_SELLER = 1, OFFICE_SHOP };
+enum { OFFICE_SELLER = 1, OFFICE_SHOP, OFFICE_FIRST_CREDIT, OFFICE_ACCOUNTS = 32 };
 enum { OFFICE_CLERK = 1, OFFICE_ANNA, OFFICE_BEN, OFFICE_CLEO, OFFICE_FRIEND, OFFICE_BOT };
 enum { OFFICE_RULE_EACH = 1, OFFICE_RULE_TOTAL };
 enum { OFFICE_PAYMENTS_MAX = 2048, OFFICE_OPENING = 13 };
@@ -33,8 +35,8 @@ void office_deinit(struct office *office);
 struct command office_opening(const struct office *office, uint32_t index);
 /* The next request, from feature level 3 on. From level 4, the rules have `restores_unapproved`. */
 struct command office_draw(struct office *office, uint64_t random, int64_t time_ns);
-/* Runs a drawn command or a deadline in the model, in the client's form or in that of the log.
- * Returns the code of its response. *recorded tells whether it takes a seq. */
+/* Runs a drawn command, a deadline or an expiry in the model, in the client's form or in that of
+ * the log. Returns the code of its response. *recorded tells whether it takes a seq. */
 enum code office_run(struct office *office, const struct command *command, int64_t time_ns,
                      bool *recorded);
 

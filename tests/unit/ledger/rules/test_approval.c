@@ -14,7 +14,7 @@
 #define SECOND_NS ((int64_t)1000000000)
 #define SELLER    model_account_name(OFFICE_SELLER)
 #define SHOP      model_account_name(OFFICE_SHOP)
-enum { RUNS = 60, ROUNDS = 300, AT_ONCE_MAX = 5, CASES = 12 };
+enum { RUNS = 60, ROUNDS = 300, AT_ONCE_MAX = 5, CASES = 19 };
 
 static struct office office;
 static struct outcome outcome;
@@ -79,6 +79,10 @@ static uint64_t deadlines_run(int64_t time_ns)
         }
         seqs += recorded ? 1 : 0;
     }
+    for (; model_due(&office.model, time_ns) != MODEL_NONE; seqs++) {
+        (void)model_expire(&office.model, model_due(&office.model, time_ns), &(struct uuid){0}, 1,
+                           time_ns);
+    }
     return seqs;
 }
 
@@ -118,6 +122,16 @@ static void simulation_is_real(const struct call *simulation, const struct call 
     }
 }
 
+/* The clerk cannot read the expiring account of a grant, which came without a key. */
+static bool follows_grant(const struct payment *payment)
+{
+    uint32_t id = office_id(&office, &payment->id);
+    while (office.payments[id].original != 0) {
+        id = (uint32_t)office.payments[id].original - 1;
+    }
+    return office.senders[id] == 0;
+}
+
 /* Several requests in one entry: the later ones see the earlier ones in the overlay alone. */
 static void round_run(uint64_t *random)
 {
@@ -132,9 +146,9 @@ static void round_run(uint64_t *random)
         driver_submit(&driver, calls[i]);
     }
     struct call *simulation = call_make(REQUEST_INDEPENDENT, commands, 1);
-    const bool simulates = commands[0].kind == COMMAND_PAYMENT &&
-                           commands[0].payment.step == STEP_NONE &&
-                           commands[0].sender.user == OFFICE_CLERK;
+    const bool simulates =
+        commands[0].kind == COMMAND_PAYMENT && commands[0].payment.step == STEP_NONE &&
+        commands[0].sender.user == OFFICE_CLERK && !follows_grant(&commands[0].payment);
     if (simulates) {
         (void)driver_simulate(&driver, simulation, driver.now_ns + 1000);
     }
@@ -160,8 +174,9 @@ static void round_run(uint64_t *random)
         call_free(calls[i]);
     }
     call_free(simulation);
+    seq += deadlines_run(ledger_position(driver.ledger).time_ns); /* returned credit expires */
     assert_int_equal(driver_seq(&driver), seq);
-    for (uint32_t account = OFFICE_SELLER; account <= OFFICE_SHOP; account++) {
+    for (uint32_t account = OFFICE_SELLER; office.model.books.accounts[account].exists; account++) {
         const struct model_account *books = &office.model.books.accounts[account];
         money_is(account, (int64_t)model_posted(books), (int64_t)model_held(books));
     }
@@ -174,20 +189,27 @@ static uint32_t cases_of(uint32_t id)
     const struct model_posted *done = model_posted_payment(&office.model, id);
     const enum code code = office.model.records[id].outcome.code;
     const bool approved = done != NULL && wait_of(id) == PAYMENT_APPROVED;
-    const bool cases[] = {wait_of(id) == PAYMENT_REFUSED,
-                          wait_of(id) == PAYMENT_LAPSED,
-                          approved && one->legs[0].up_to &&
-                              done->legs[0].amount < one->legs[0].amount,
-                          approved && one->conditions_count > 0,
-                          approved && one->follows == FIELD_REFUND && done->legs_count > 1 &&
-                              done->legs[1].amount > 0,
-                          code == CODE_CONDITION_FAILED,
-                          approved && one->all_captures,
-                          approved && one->force,
-                          payment_turned_down(wait_of(id)) && one->all_captures,
-                          done != NULL && one->keep,
-                          done != NULL && one->follows == FIELD_RAISE,
-                          code == CODE_APPROVAL_NEEDED && one->follows == FIELD_RAISE};
+    const bool cases[] = {
+        wait_of(id) == PAYMENT_REFUSED,
+        wait_of(id) == PAYMENT_LAPSED,
+        approved && one->legs[0].up_to && done->legs[0].amount < one->legs[0].amount,
+        approved && one->conditions_count > 0,
+        approved && one->follows == FIELD_REFUND && done->legs_count > 1 &&
+            done->legs[1].amount > 0,
+        code == CODE_CONDITION_FAILED,
+        approved && one->all_captures,
+        approved && one->force,
+        payment_turned_down(wait_of(id)) && one->all_captures,
+        done != NULL && one->keep,
+        done != NULL && one->follows == FIELD_RAISE,
+        code == CODE_APPROVAL_NEEDED && one->follows == FIELD_RAISE,
+        code == CODE_APPROVAL_NEEDED && one->follows == FIELD_CAPTURE,
+        approved && one->force && one->follows == FIELD_NONE,
+        approved && one->use_expiring && done->legs_count > 1,
+        approved && done->use_expiring && one->follows == FIELD_REFUND,
+        payment_turned_down(wait_of(id)) && one->use_expiring && done->legs_count > 1,
+        wait_of(id) == PAYMENT_REFUSED && code == CODE_ACCOUNT_EXPIRED,
+        done != NULL && one->follows == FIELD_LOWER};
     static_assert(ARRAY_COUNT(cases) == CASES, "all are counted");
     uint32_t bits = 0;
     for (uint32_t i = 0; i < CASES; i++) {
@@ -202,7 +224,7 @@ static void the_office_agrees_with_its_model(void **state)
     uint32_t reached = 0;
     for (uint32_t run = 0; run < RUNS || reached != (1U << CASES) - 1; run++) {
         assert_true(run < 10 * RUNS);
-        office_open(4 - run % 2);
+        office_open(run % 2 == 0 ? 5 : 3 + run / 2 % 2);
         for (uint32_t round = 0; round < ROUNDS; round++) {
             round_run(&random);
             if (test_random(&random) % 50 == 0) {

@@ -7,6 +7,7 @@
 
 #include "ledger/engine/internal.h"
 #include "ledger/model/commands.h"
+#include "ledger/model/level.h"
 #include "ledger/storage/store_internal.h"
 #include "ledger/storage/store_parties.h"
 #include "tests/support/check.h"
@@ -127,7 +128,10 @@ static void run(const struct model_command *command)
     const uint64_t seq = driver_seq(&world.leader);
     model_real_command(&world.model, command, &real);
     const enum code code = driver_do(&world.leader, &real, NULL);
-    model_run(&world.model, command, 1, false, world.leader.term, world.leader.now_ns, &expected);
+    const struct position position = ledger_position(world.leader.ledger);
+    /* The model only draws the commands, and is not told of the leader's own. */
+    world.model.seq = position.seq > seq ? position.seq - 1 : seq;
+    model_run(&world.model, command, 1, false, world.leader.term, position.time_ns, &expected);
     model_outcome_free(&expected);
     if (driver_seq(&world.leader) > seq) {
         done[command->kind] += code == CODE_OK ? 1 : 0;
@@ -170,6 +174,21 @@ static void holds_run_out(void)
     rows_look(COMMAND_PAYMENT);
 }
 
+/* Random grants alone may all have expired or been spent by the end. */
+static void credit_grant(int account, int main)
+{
+    struct model_payment *grant = model_payment_new(&world);
+    *grant = (struct model_payment){.id = world.next_id++,
+                                    .reference = MODEL_NONE,
+                                    .legs_count = 1,
+                                    .legs = {{3, account, MODEL_NONE, 1000000}}};
+    world.payments[grant->id] = grant;
+    run(&(struct model_command){.kind = COMMAND_ACCOUNT_OPEN,
+                                .account = account,
+                                .credit = {INT64_C(1) << 60, main, MODEL_PAYS_ANY, 3}});
+    run(&(struct model_command){.kind = COMMAND_PAYMENT, .payment = grant});
+}
+
 static void fill(void)
 {
     struct model_command command;
@@ -201,6 +220,10 @@ static void fill(void)
         run(&command);
     }
     assert_int_equal(done[COMMAND_USER_CREATE], 2);
+    run(&(struct model_command){.kind = COMMAND_LEVEL_RAISE, .level = LEVEL_NEWEST});
+    world.cards_percent = 50;
+    credit_grant(MODEL_ACCOUNTS - 1, 15);
+    credit_grant(MODEL_ACCOUNTS - 2, 18);
     for (uint32_t i = 0; i < COMMANDS_MIN || (i < COMMANDS_MAX && !(all_done() && all_have_rows()));
          i++) {
         command = model_random_command(&world);
@@ -243,6 +266,12 @@ static void check_found(const struct old_row *row, struct text value, const char
     world.leader.damaged = false;
 }
 
+/* Such an id is random, so the store keeps it in a run, where row_change cannot reach it. */
+static bool is_expiry_id(const struct old_row *row)
+{
+    return row->table == TABLE_PAYMENT_IDS && (uint8_t)row->key.data[6] >> 4 == 8;
+}
+
 static void old_rows_are_found(const struct rows *list)
 {
     uint32_t tries[TABLE_COUNT][COMMAND_KINDS][2 + USER_EVENTS_NARROWED] = {{{0}}};
@@ -251,7 +280,8 @@ static void old_rows_are_found(const struct rows *list)
         const bool of_user =
             row->table == TABLE_ACCOUNT_EVENTS && account_event_is_of_user(row->key);
         const int sort = of_user ? 1 + ((uint8_t)row->key.data[1] >> 6) : row->before.size > 0;
-        if (is_guarded(row->table) && tries[row->table][row->kind][sort]++ < TRIES) {
+        if (is_guarded(row->table) && !is_expiry_id(row) &&
+            tries[row->table][row->kind][sort]++ < TRIES) {
             check_found(row, row->before,
                         row->now.size == 0      ? "it had deleted"
                         : row->before.size == 0 ? "it made, and that is gone"
@@ -278,7 +308,7 @@ static void another_rows_value_is_found(void **state)
     for (uint32_t i = 1; i < rows->count; i++) {
         const struct old_row *row = &rows->rows[i];
         const struct old_row *other = &rows->rows[i - 1];
-        if (is_guarded(row->table) && other->table == row->table &&
+        if (is_guarded(row->table) && !is_expiry_id(row) && other->table == row->table &&
             !text_equal(row->now, other->now) && tries[row->table]++ < TRIES) {
             check_found(row, other->now, "has another row's value");
         }

@@ -26,6 +26,14 @@ static void holds_expire(int64_t time_ns)
     }
 }
 
+static void credit_expire(int64_t time_ns)
+{
+    struct model *model = &world.model;
+    while (model_due(model, time_ns) != MODEL_NONE) {
+        (void)model_expire(model, model_due(model, time_ns), &(struct uuid){0}, 1, time_ns);
+    }
+}
+
 /* Writes the command as a line if the model accepts it. Refusals leave the seqs different. */
 static void line_try(FILE *file, struct model_command command)
 {
@@ -37,6 +45,7 @@ static void line_try(FILE *file, struct model_command command)
         command.payment->conditions_count = 1; /* the parser rejects two on one account */
     }
     holds_expire(world.leader.now_ns);
+    credit_expire(world.leader.now_ns);
     model_run(&world.model, &command, 1, false, 1, world.leader.now_ns, &outcome);
     model_outcome_free(&outcome);
     if (outcome.code != CODE_OK || outcome.replayed) {
@@ -107,9 +116,11 @@ static void an_import_agrees_with_the_model(void **state)
     (void)snprintf(from, sizeof(from), "%s/history.jsonl", dir);
     (void)snprintf(to, sizeof(to), "%s/backup", dir);
     model_world_open(&world, DRAWS);
-    world.model.level = 2;
+    world.model.level = 5;
+    world.cards_percent = 50;
     history_write(from);
-    assert_true(world.ended > 0 && world.model.posted > DRAWS / 20);
+    assert_true(world.ended > 0 && world.model.expiries_count > 0 &&
+                world.model.posted > DRAWS / 20);
 
     assert_int_equal(import_run(from, to, NULL, NULL), EXIT_DONE);
     driver_open(&world.follower);

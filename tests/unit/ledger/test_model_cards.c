@@ -1,0 +1,289 @@
+/*
+ * The ledger against the model in many short histories of forced payments, lowered holds, changing
+ * limits and expiring credit. At the end of each, every purchase is undone and all credit expires.
+ */
+#include "ledger/model/level.h"
+#include "tests/support/check.h"
+#include "tests/support/model_world.h"
+
+#include <stdio.h>
+
+#define SECOND_NS INT64_C(1000000000)
+
+enum { HISTORIES = 10, HISTORIES_MAX = 200, OPERATIONS = 3000, IDS_MAX = 3 * OPERATIONS };
+enum { ACCOUNTS = 31, TOO_EARLY = 200 };
+
+static struct model_world world;
+
+static void run(struct model_command command)
+{
+    command.sender = MODEL_LOCAL;
+    model_submit(&world, REQUEST_SINGLE, &command, 1);
+    model_settle(&world);
+}
+
+static bool needs_level_5(const struct model_command *command)
+{
+    const struct model_payment *payment = command->payment;
+    if (payment != NULL) {
+        return payment->use_expiring || payment->follows == FIELD_LOWER ||
+               (payment->force && payment->follows != FIELD_REFUND);
+    }
+    return command->kind == COMMAND_RULE_UPDATE || command->kind == COMMAND_MANDATE_UPDATE ||
+           command->credit.expires_ns != 0 || command->change.may >= MAY_FORCE_PAY ||
+           (command->kind == COMMAND_RULE_CREATE &&
+            (command->grant.counts_forced || command->grant.counts_all_tiers));
+}
+
+/* At level 4 the ledger rejects what is new, and judges the rest as before. */
+static void level_4_run(void)
+{
+    for (int i = 0; i < TOO_EARLY; i++) {
+        world.model.level = LEVEL_CARDS;
+        const struct model_command command = i < MODEL_CARD_USERS ? model_card_user(0)
+                                             : model_one_in(&world, 4)
+                                                 ? model_random_card_change(&world)
+                                                 : model_random_card_payment(&world);
+        world.model.level = LEVEL_CARDS - 1;
+        if (!needs_level_5(&command)) {
+            model_submit(&world, REQUEST_SINGLE, &command, 1);
+            model_settle(&world);
+            continue;
+        }
+        static struct command real;
+        model_real_command(&world.model, &command, &real);
+        struct call *call = call_make(REQUEST_SINGLE, &real, 1);
+        driver_submit(&world.leader, call);
+        assert_int_equal(call->request.code, CODE_NOT_SUPPORTED_YET);
+        call_free(call);
+    }
+}
+
+static void books_open(bool begins_at_level_4)
+{
+    for (int i = 0; i < 3; i++) {
+        run((struct model_command){.kind = COMMAND_CURRENCY_CREATE, .currency = i, .scale = 2});
+    }
+    run((struct model_command){.kind = COMMAND_LEVEL_RAISE, .level = LEVEL_CARDS - 1});
+    for (int i = 0; i < ACCOUNTS; i++) {
+        run(model_account_command(&world, i));
+    }
+    if (begins_at_level_4) {
+        level_4_run();
+    }
+    run((struct model_command){.kind = COMMAND_LEVEL_RAISE, .level = LEVEL_CARDS});
+    for (int i = 0; i < MODEL_CARD_USERS; i++) {
+        run(model_card_user(i));
+    }
+}
+
+/* Often to the very nanosecond at which an account expires, or beside it. */
+static void time_pass(void)
+{
+    const int index = MODEL_ORDINARY + (int)model_below(&world, MODEL_ACCOUNTS - MODEL_ORDINARY);
+    const int64_t at_ns = world.model.books.accounts[index].credit.expires_ns - 1001 +
+                          (int64_t)model_below(&world, 3);
+    if (at_ns > world.leader.now_ns && at_ns < world.leader.now_ns + 4 * SECOND_NS) {
+        world.leader.now_ns = at_ns;
+    } else if (model_one_in(&world, 3)) {
+        world.leader.now_ns += (int64_t)model_below(&world, 2 * SECOND_NS);
+    }
+}
+
+/* ---- the end of a history ------------------------------------------------------------------- */
+
+static void obstacles_remove(void)
+{
+    const struct model_rules *rules = &world.model.rules;
+    while (rules->standing_count > 0) {
+        const struct model_grant grant = rules->by_id[rules->standing[0]].grant;
+        run((struct model_command){.kind = grant.holder == MODEL_NONE ? COMMAND_RULE_END
+                                                                      : COMMAND_MANDATE_END,
+                                   .grant = grant});
+    }
+    for (int i = 0; i < MODEL_ORDINARY; i++) {
+        run((struct model_command){
+            .kind = COMMAND_ACCOUNT_UPDATE, .account = i, .has_state = true});
+    }
+}
+
+/* False if a purchase stays, because it paid into an expiring account that is empty by now. */
+static bool purchases_undo(void)
+{
+    bool all = true;
+    for (uint64_t i = 0, count = world.model.list_count; i < count; i++) {
+        const struct model_posted posted = world.model.list[i];
+        if (!posted.use_expiring || posted.is_expiry || posted.follows != FIELD_NONE) {
+            continue;
+        }
+        struct model_payment *refund = model_payment_new(&world);
+        *refund = (struct model_payment){.id = world.next_id++,
+                                         .reference = MODEL_NONE,
+                                         .follows = FIELD_REFUND,
+                                         .force = true,
+                                         .all_captures = posted.ends_ns != 0,
+                                         .original = posted.id + 1};
+        model_submit(&world, REQUEST_SINGLE,
+                     &(struct model_command){
+                         .kind = COMMAND_PAYMENT, .sender = MODEL_LOCAL, .payment = refund},
+                     1);
+        model_settle(&world);
+        const enum code code = world.model.records[refund->id].outcome.code;
+        assert_true(code == CODE_OK || code == CODE_EXCEEDS_ORIGINAL ||
+                    posted.legs[0].credit >= MODEL_ORDINARY);
+        all = all && (code == CODE_OK || code == CODE_EXCEEDS_ORIGINAL);
+    }
+    return all;
+}
+
+static bool all_is_undone(void)
+{
+    model_settle(&world);
+    world.leader.now_ns += 60 * SECOND_NS; /* beyond every hold and expiry */
+    obstacles_remove();
+    const bool all = purchases_undo();
+    world.leader.now_ns += SECOND_NS;
+    model_settle(&world);
+    assert_int_equal(model_due(&world.model, INT64_MAX), MODEL_NONE);
+    for (int i = 0; i < MODEL_ACCOUNTS; i++) {
+        const struct model_account *account = &world.model.books.accounts[i];
+        if (model_is_expiring(account)) {
+            assert_true(model_posted(account) == account->refused.posted);
+        } else if (all) {
+            assert_true(model_posted(account) == model_own_money(&world.model, i));
+        }
+    }
+    return all;
+}
+
+/* ---- what the histories must reach ---------------------------------------------------------- */
+
+static struct {
+    const char *name;
+    uint64_t count;
+} cases[64];
+
+static void reach(uint32_t *at, const char *name, bool is_reached)
+{
+    assert_true(*at < ARRAY_COUNT(cases));
+    cases[*at].name = name;
+    cases[(*at)++].count += is_reached ? 1 : 0;
+}
+
+static void accepted_count(uint32_t *at, const struct model_record *kept,
+                           const struct model_posted *one)
+{
+    const struct model_payment *sent = kept->payment;
+    const bool by_total = sent->short_form && one->legs_count > 1;
+    const bool by_user = kept->sender > 0;
+    const bool takes_credit = one->use_expiring && one->legs_count > 1 && one->legs[0].amount > 0;
+    const struct model_leg *first = one->legs_count > 0 ? &one->legs[0] : &(struct model_leg){0};
+    const int64_t from_ns = world.model.books.accounts[first->debit].credit.expires_ns;
+    const int64_t to_ns = world.model.books.accounts[first->credit].credit.expires_ns;
+    reach(at, "a user's forced payment",
+          by_user && first->amount > 0 && sent->force && sent->original == 0);
+    reach(at, "a user's excess", by_user && first->excess > 0 && !one->is_late);
+    reach(at, "a capture after the end", one->is_late);
+    reach(at, "an excess from credit", by_total && takes_credit && first->excess > 0);
+    reach(at, "a user's lower", by_user && one->follows == FIELD_LOWER);
+    reach(at, "a lower by total", by_total && one->follows == FIELD_LOWER);
+    reach(at, "a capture over several sources",
+          by_total && !one->use_expiring && !kept->has_one_payer && one->follows == FIELD_CAPTURE);
+    reach(at, "a refund over several sources",
+          by_total && !one->use_expiring && !kept->has_one_payer && one->follows == FIELD_REFUND);
+    reach(at, "a purchase from two credits",
+          takes_credit && one->legs_count > 2 && sent->original == 0 && one->ends_ns == 0);
+    reach(at, "credit spent by a mandate",
+          takes_credit && kept->sender == 5 && sent->original == 0);
+    reach(at, "a raise from credit", by_total && takes_credit && one->follows == FIELD_RAISE);
+    reach(at, "a capture of expired credit",
+          takes_credit && one->follows == FIELD_CAPTURE && from_ns <= one->made_ns);
+    reach(at, "a refund into expired credit",
+          takes_credit && one->follows == FIELD_REFUND && to_ns <= one->made_ns);
+    reach(at, "a refund of all captures into credit", takes_credit && sent->all_captures);
+    reach(at, "a user's grant", by_user && to_ns != 0 && sent->original == 0);
+    reach(at, "a forced grant after the expiry",
+          to_ns != 0 && to_ns <= one->made_ns && sent->original == 0);
+    reach(at, "an expiry", one->is_expiry);
+    reach(at, "an expiry on the nanosecond", one->is_expiry && from_ns == one->made_ns);
+}
+
+static void refused_count(uint32_t *at, const struct model_record *kept)
+{
+    const struct model_payment *sent = kept->payment;
+    const enum code code = kept->outcome.code;
+    const bool is_excess = sent->force && sent->follows == FIELD_CAPTURE;
+    reach(at, "a refused expiry", sent->is_expiry && code != CODE_OK);
+    reach(at, "a refund of an expiry",
+          sent->original > world.ids_max && code == CODE_ORIGINAL_DIFFERS);
+    reach(at, "account_expired", code == CODE_ACCOUNT_EXPIRED);
+    reach(at, "a purchase beyond its funds", sent->use_expiring && code == CODE_INSUFFICIENT_FUNDS);
+    reach(at, "a purchase beyond a limit", sent->use_expiring && code == CODE_LIMIT_EXCEEDED);
+    reach(at, "a purchase from a frozen account",
+          sent->use_expiring && code == CODE_ACCOUNT_FROZEN);
+    reach(at, "a purchase with a closed account",
+          sent->use_expiring && code == CODE_ACCOUNT_CLOSED);
+    reach(at, "an excess beyond a limit", is_excess && code == CODE_LIMIT_EXCEEDED);
+    reach(at, "an excess beyond the credit", is_excess && code == CODE_INSUFFICIENT_FUNDS);
+    reach(at, "an excess without amounts", is_excess && code == CODE_ORIGINAL_DIFFERS);
+    reach(at, "a lower of too much", sent->follows == FIELD_LOWER && code == CODE_EXCEEDS_ORIGINAL);
+}
+
+/* Returns a case that no history has reached yet, or NULL. */
+static const char *cases_count(bool was_undone)
+{
+    static const struct model_posted none;
+    uint32_t at = 0;
+    for (uint64_t id = 0; id < world.model.records_count; id++) {
+        const struct model_record *kept = &world.model.records[id];
+        const struct model_posted *one = model_posted_payment(&world.model, id);
+        if (kept->payment != NULL) {
+            at = 0;
+            accepted_count(&at, kept, one != NULL ? one : &none);
+            refused_count(&at, kept);
+        }
+    }
+    reach(&at, "a changed mandate", world.done[COMMAND_MANDATE_UPDATE] > 0);
+    reach(&at, "a changed rule", world.done[COMMAND_RULE_UPDATE] > 0);
+    reach(&at, "a simulation", world.simulated > 0);
+    reach(&at, "a restart", world.restarts > 0);
+    reach(&at, "every purchase undone", was_undone);
+    while (at > 0 && cases[at - 1].count > 0) {
+        at--;
+    }
+    return at > 0 ? cases[at - 1].name : NULL;
+}
+
+static void card_histories_agree_with_the_model(void **state)
+{
+    (void)state;
+    uint64_t random = test_seed();
+    const char *missing = NULL;
+    for (uint32_t history = 0; history < HISTORIES || missing != NULL; history++) {
+        if (history == HISTORIES_MAX) {
+            fail_msg("no history has %s", missing);
+        }
+        model_engine_open(&world, IDS_MAX);
+        world.random = test_random(&random);
+        world.cards_percent = 90;
+        books_open(history % 4 == 0);
+        while (world.operations < OPERATIONS) {
+            model_step(&world);
+            time_pass();
+            if (model_one_in(&world, 2)) {
+                model_settle(&world); /* so that later draws know of these payments */
+            }
+        }
+        missing = cases_count(all_is_undone());
+        model_engine_close(&world);
+    }
+    for (uint32_t i = 0; cases[i].name != NULL; i++) {
+        (void)printf("  %s: %llu\n", cases[i].name, (unsigned long long)cases[i].count);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(card_histories_agree_with_the_model)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
