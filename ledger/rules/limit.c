@@ -75,12 +75,12 @@ static bool only_counts(const struct rule *rule, const struct payment *payment,
                         const struct plan *plan, uint32_t leg)
 {
     if (rule->holder != 0) {
-        return payment->kind == KIND_CAPTURE;
+        return payment->kind == KIND_CAPTURE && !MUTANT("mandate-refuses-excess");
     }
     const uint32_t side = 2 * payment_party_leg(payment, leg);
     return (payment_forces_debit(payment) &&
             (rule->counts_forced || MUTANT("force-passes-rules"))) ||
-           (rule->counts_all_tiers &&
+           (rule->counts_all_tiers && !MUTANT("other-tiers-refused") &&
             !rule_applies(rule, &plan->accounts[plan->side_account[side]]));
 }
 

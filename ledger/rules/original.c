@@ -444,7 +444,8 @@ static void hold_take(struct view *view, const struct payment *payment, struct o
         followed->capture_seq = seq;
     }
     /* A hold that has ended keeps its status, since its reference may have another owner now. */
-    if (kept == 0 && (followed->status == PAYMENT_PLAIN || !payment->force)) {
+    if (kept == 0 &&
+        (followed->status == PAYMENT_PLAIN || !payment->force || MUTANT("late-capture-revives"))) {
         const bool captured = payment->kind == KIND_CAPTURE ||
                               (followed->capture_seq != 0 && !MUTANT("part-frees-reference"));
         followed->status = captured ? PAYMENT_CAPTURED : payment_kinds[payment->kind].status;

@@ -117,7 +117,8 @@ bool account_update_allowed(struct view *view, const struct command *command,
     const bool reopens = exists && account.state == ACCOUNT_CLOSED && update->has_state &&
                          update->state != ACCOUNT_CLOSED && !MUTANT("may-reopens");
     const bool moves_foreign = update->has_expires_at && exists && account.main != 0 &&
-                               !credit_is_managed_by(view, &account, user);
+                               !credit_is_managed_by(view, &account, user) &&
+                               !MUTANT("foreign-expiry-moved");
     if (reopens || update->has_overdraft || moves_foreign) {
         return false;
     }

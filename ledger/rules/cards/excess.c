@@ -58,7 +58,7 @@ bool excess_allowed(struct view *view, const struct payment *capture, struct pla
     struct beyond beyond;
     uint64_t hold_seq = 0;
     excess_payment(capture, plan->held, &excess);
-    if (legs_moving(&excess) == 0 ||
+    if (legs_moving(&excess) == 0 || MUTANT("excess-passes-rules") ||
         (view->count[TABLE_RULES] | view->count[TABLE_MANDATES]) == 0 ||
         !state_payment_seq(view, &capture->original, &hold_seq) ||
         !state_command(view, hold_seq, &hold)) {
@@ -70,7 +70,8 @@ bool excess_allowed(struct view *view, const struct payment *capture, struct pla
     for (uint32_t i = 0; i < capture->legs_count; i++) {
         captured[i] = followed.taken[i] + capture->legs[i].amount - excess.legs[i].amount;
     }
-    if (limits_allow(view, &excess, captured, plan, decision, &beyond) && beyond.count > 0) {
+    if (limits_allow(view, &excess, captured, plan, decision, &beyond) && beyond.count > 0 &&
+        !MUTANT("excess-needs-no-approval")) {
         limits_refuse_beyond(&beyond, decision);
     }
     return decision->code == CODE_OK;

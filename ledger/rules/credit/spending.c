@@ -150,7 +150,8 @@ static bool side_is_barred(const struct payment *payment, const struct plan *pla
 {
     const uint32_t leg = side / 2;
     const bool is_source = side % 2 == 0 && payment_party_leg(payment, leg) != leg;
-    if (payment->force && plan->payer == NULL && (!is_source || payment->kind == KIND_REFUND)) {
+    if (payment->force && (plan->payer == NULL || MUTANT("user-forces-expired")) &&
+        (!is_source || payment->kind == KIND_REFUND)) {
         return false;
     }
     return side % 2 == 0 ? amount_added(payment, plan, leg) > 0
@@ -189,7 +190,7 @@ bool spending_none_frozen(const struct payment *payment, const struct plan *plan
     }
     for (uint32_t side = 0; side < main; side += 2) {
         if (account_at(plan, side)->state == ACCOUNT_FROZEN &&
-            amount_added(payment, plan, side / 2) > 0) {
+            amount_added(payment, plan, side / 2) > 0 && !MUTANT("frozen-credit-raised")) {
             return refuse(decision, CODE_ACCOUNT_FROZEN, side);
         }
     }

@@ -91,7 +91,8 @@ enum code credit_open_decide(struct view *view, const struct account_open *open,
         return refuse(decision, CODE_NOT_FOUND, FIELD_EXPIRES_TO);
     }
     /* An expiry into the main account would turn credit into cash. */
-    if (to.main != 0 || to.currency != main.currency || to.number == main.number) {
+    if (to.main != 0 || to.currency != main.currency ||
+        (to.number == main.number && !MUTANT("credit-expires-into-main"))) {
         return refuse(decision, CODE_FIELD_INVALID, FIELD_EXPIRES_TO);
     }
     (void)credit_list_get(view, main.number, decision->time_ns, &credits);
@@ -124,7 +125,8 @@ enum code credit_update_decide(const struct account_update *update, const struct
     }
     const enum field barred = account->main == 0                                     ? FIELD_NONE
                               : update->has_state && update->state == ACCOUNT_CLOSED ? FIELD_STATE
-                              : update->has_overdraft && is_overdraft(&update->overdraft)
+                              : update->has_overdraft && is_overdraft(&update->overdraft) &&
+                                      !MUTANT("credit-gets-overdraft")
                                   ? FIELD_OVERDRAFT
                               : update->has_tier && update->tier.size > 0 ? FIELD_TIER
                                                                           : FIELD_NONE;

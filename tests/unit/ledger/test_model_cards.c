@@ -2,6 +2,7 @@
  * The ledger against the model in many short histories of forced payments, lowered holds, changing
  * limits and expiring credit. At the end of each, every purchase is undone and all credit expires.
  */
+#include "ledger/engine/internal.h"
 #include "ledger/model/level.h"
 #include "tests/support/check.h"
 #include "tests/support/model_world.h"
@@ -282,8 +283,204 @@ static void card_histories_agree_with_the_model(void **state)
     }
 }
 
+/* ---- cases that random histories rarely reach ----------------------------------------------- */
+
+enum { MAIN = 0, SHOP = 3, UNUSED = 18, CREDIT = MODEL_ORDINARY };
+enum { WALLET = 1, AGENT = 5 }; /* senders, of model_card_user */
+#define EXPIRES_NS (9 * SECOND_NS)
+
+/* The ledger and the model must both give this code. Returns what a follower names. */
+static uint64_t pay(int sender, struct model_payment sent, enum code code)
+{
+    struct model_payment *payment = model_payment_new(&world);
+    *payment = sent;
+    payment->id = world.next_id++;
+    payment->reference = MODEL_NONE;
+    const struct model_command command = {.kind = COMMAND_PAYMENT,
+                                          .sender = sender,
+                                          .sender_key = sender > 0 ? 1 : 0,
+                                          .payment = payment};
+    model_submit(&world, REQUEST_SINGLE, &command, 1);
+    model_settle(&world);
+    assert_non_null(world.model.records[payment->id].payment);
+    assert_int_equal(world.model.records[payment->id].outcome.code, code);
+    return payment->id + 1;
+}
+
+static struct model_payment plain(int debit, int credit, u128 amount)
+{
+    return (struct model_payment){
+        .short_form = true, .legs_count = 1, .legs = {{debit, credit, MODEL_NONE, amount}}};
+}
+
+static struct model_payment purchase(u128 amount, uint64_t hold_seconds)
+{
+    struct model_payment payment = plain(MAIN, SHOP, amount);
+    payment.use_expiring = true;
+    payment.hold_seconds = hold_seconds;
+    return payment;
+}
+
+static struct model_payment follower(enum field follows, uint64_t original, u128 amount)
+{
+    struct model_payment payment = plain(0, 0, amount);
+    payment.follows = follows;
+    payment.original = original;
+    payment.amounts_given = true;
+    return payment;
+}
+
+static void state_set(int account, enum account_state state)
+{
+    run((struct model_command){
+        .kind = COMMAND_ACCOUNT_UPDATE, .account = account, .has_state = true, .state = state});
+}
+
+/* A total limit on MAIN. */
+static void limit_make(struct model_grant grant)
+{
+    grant.credit = MODEL_NONE;
+    grant.per = PERIOD_TOTAL;
+    run((struct model_command){.kind = grant.holder == MODEL_NONE ? COMMAND_RULE_CREATE
+                                                                  : COMMAND_MANDATE_CREATE,
+                               .grant = grant});
+}
+
+/* MAIN has no cash, and 100 of credit. */
+static int world_open(void **state)
+{
+    (void)state;
+    model_engine_open(&world, IDS_MAX);
+    for (int i = 0; i < 3; i++) {
+        run((struct model_command){.kind = COMMAND_CURRENCY_CREATE, .currency = i, .scale = 2});
+    }
+    run((struct model_command){.kind = COMMAND_LEVEL_RAISE, .level = LEVEL_CARDS});
+    run((struct model_command){.kind = COMMAND_ACCOUNT_OPEN, .account = MAIN});
+    run((struct model_command){.kind = COMMAND_ACCOUNT_OPEN, .account = UNUSED});
+    run((struct model_command){.kind = COMMAND_ACCOUNT_OPEN, .account = SHOP, .unlimited = true});
+    run((struct model_command){.kind = COMMAND_ACCOUNT_OPEN,
+                               .account = CREDIT,
+                               .credit = {EXPIRES_NS, MAIN, MODEL_PAYS_ANY, UNUSED}});
+    run(model_card_user(WALLET - 1));
+    run(model_card_user(AGENT - 1));
+    (void)pay(0, plain(SHOP, CREDIT, 100), CODE_OK);
+    return 0;
+}
+
+static void states_keep_new_amounts_off_credit(void **state)
+{
+    (void)state;
+    state_set(MAIN, ACCOUNT_CLOSED);
+    (void)pay(0, purchase(10, 0), CODE_ACCOUNT_CLOSED);
+    state_set(MAIN, ACCOUNT_OPEN);
+    struct model_payment raise = follower(FIELD_RAISE, pay(0, purchase(10, 60), CODE_OK), 5);
+    raise.short_form = false;
+    raise.legs_count = 2;
+    state_set(CREDIT, ACCOUNT_FROZEN);
+    (void)pay(0, raise, CODE_ACCOUNT_FROZEN);
+}
+
+static void a_mandate_never_refuses_an_excess(void **state)
+{
+    (void)state;
+    limit_make((struct model_grant){.holder = AGENT - 1, .max = 50});
+    struct model_payment capture =
+        follower(FIELD_CAPTURE, pay(AGENT, purchase(40, 60), CODE_OK), 70);
+    capture.force = true;
+    (void)pay(WALLET, capture, CODE_OK);
+    (void)pay(AGENT, purchase(1, 0), CODE_LIMIT_EXCEEDED);
+}
+
+/* The rule counts only the second raise, so the second lower gives it nothing. */
+static void a_lowered_raise_is_restored_once(void **state)
+{
+    (void)state;
+    const uint64_t hold = pay(0, purchase(10, 60), CODE_OK);
+    (void)pay(0, follower(FIELD_RAISE, hold, 10), CODE_OK);
+    limit_make((struct model_grant){.holder = MODEL_NONE, .max = 30, .restores = true});
+    (void)pay(0, purchase(20, 0), CODE_OK);
+    (void)pay(0, follower(FIELD_RAISE, hold, 10), CODE_OK);
+    (void)pay(0, follower(FIELD_LOWER, hold, 10), CODE_OK);
+    (void)pay(0, follower(FIELD_LOWER, hold, 5), CODE_OK);
+    (void)pay(0, purchase(11, 0), CODE_LIMIT_EXCEEDED);
+    (void)pay(0, purchase(10, 0), CODE_OK);
+}
+
+static void a_new_tier_keeps_the_count(void **state)
+{
+    (void)state;
+    limit_make((struct model_grant){
+        .holder = MODEL_NONE, .max = 5, .tier = MODEL_TIER_LAST, .counts_all_tiers = true});
+    (void)pay(0, purchase(10, 0), CODE_OK);
+    run((struct model_command){
+        .kind = COMMAND_ACCOUNT_UPDATE, .account = MAIN, .tier = MODEL_TIER_LAST});
+    (void)pay(0, purchase(1, 0), CODE_LIMIT_EXCEEDED);
+}
+
+/* The expiry is refused, so the money is still there. Only an administrator can move it. */
+static void credit_ends_on_the_nanosecond(void **state)
+{
+    (void)state;
+    struct model_payment forced = purchase(10, 0);
+    forced.force = true;
+    state_set(UNUSED, ACCOUNT_CLOSED);
+    world.leader.now_ns = EXPIRES_NS - 1000; /* the driver adds 1000 */
+    const struct model_outcome *outcome = &world.model.records[pay(0, forced, CODE_OK) - 1].outcome;
+    assert_true(outcome->time_ns == EXPIRES_NS && outcome->expiring == 0);
+    forced = plain(CREDIT, SHOP, 100);
+    forced.force = true;
+    (void)pay(WALLET, forced, CODE_ACCOUNT_EXPIRED);
+    (void)pay(0, forced, CODE_OK);
+}
+
+static int world_close(void **state)
+{
+    (void)state;
+    model_engine_close(&world);
+    return 0;
+}
+
+static void a_read_waits_for_an_expiry(void **state)
+{
+    (void)state;
+    check_ok(ledger_is_current(world.leader.ledger, EXPIRES_NS - 1));
+    check_status(ledger_is_current(world.leader.ledger, EXPIRES_NS), STATUS_AGAIN);
+}
+
+static void every_node_recomputes_the_legs(void **state)
+{
+    (void)state;
+    struct ledger *ledger = world.leader.ledger;
+    const struct execution execution = {.time_ns = 8 * SECOND_NS};
+    for (u128 shifted = 0; shifted < 2; shifted++) {
+        struct command command =
+            make_payment(2, model_account_name(MAIN), model_account_name(SHOP), 60);
+        struct item item = {0};
+        struct decision decision;
+        command.payment.use_expiring = command.payment.force = true;
+        check_ok(ledger_begin(ledger));
+        overlay_clear(&ledger->trial, &ledger->store_view.view);
+        classify(&ledger->trial.view, execution.time_ns, &command, &item);
+        command.payment.legs[0].amount -= shifted;
+        command.payment.legs[1].amount += shifted;
+        ledger_execute(&ledger->trial.view, &execution, driver_seq(&world.leader) + 1, &command,
+                       TEXT("unread"), &decision);
+        overlay_clear(&ledger->trial, &ledger->store_view.view);
+        assert_int_equal(decision.code == CODE_OK, shifted == 0);
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(card_histories_agree_with_the_model)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(states_keep_new_amounts_off_credit, world_open,
+                                        world_close),
+        cmocka_unit_test_setup_teardown(a_mandate_never_refuses_an_excess, world_open, world_close),
+        cmocka_unit_test_setup_teardown(a_lowered_raise_is_restored_once, world_open, world_close),
+        cmocka_unit_test_setup_teardown(a_new_tier_keeps_the_count, world_open, world_close),
+        cmocka_unit_test_setup_teardown(credit_ends_on_the_nanosecond, world_open, world_close),
+        cmocka_unit_test_setup_teardown(a_read_waits_for_an_expiry, world_open, world_close),
+        cmocka_unit_test_setup_teardown(every_node_recomputes_the_legs, world_open, world_close),
+        cmocka_unit_test(card_histories_agree_with_the_model)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
