@@ -498,6 +498,9 @@ static bool refused_at_a_glance(struct session *session, struct text text)
     request.has_method = true;
     metric_add(session->worker->options->metrics, METRIC_REQUESTS, 1);
     session->worker->overloaded = true;
+    if (is_bulk) {
+        session_rest(session);
+    }
     session->shortage = SHORTAGE_WRITES;
     struct buffer *reply = exchange_reply_begin(session);
     request_trace(session, &request, CODE_OVERLOADED);

@@ -33,10 +33,11 @@ struct worker_party {
     struct client_usage *usage; /* during usage_sweep */
     struct list lane;           /* in one of the worker's lanes, while sessions wait */
     struct list waiting;        /* sessions that wait for a turn */
-    struct list light; /* the same, of delegates that have used little of the group's time */
-    uint64_t turn;     /* the turn in which spent_ns was spent */
-    uint64_t spent_ns; /* on everything but scans */
-    uint64_t busy_ns;  /* on everything, since the last sweep */
+    struct list light;       /* the same, of delegates that have used little of the group's time */
+    uint64_t rests_until_ms; /* its large messages are not read before then */
+    uint64_t turn;           /* the turn in which spent_ns was spent */
+    uint64_t spent_ns;       /* on everything but scans */
+    uint64_t busy_ns;        /* on everything, since the last sweep */
 };
 
 /* A session's part in its party. */

@@ -62,10 +62,11 @@ static bool session_blocked(const struct session *session)
     switch (session->state) {
     case SESSION_HTTP:
         return session->http_busy || !list_empty(&session->scanning) ||
-               session_write_full(session) || !turn_allows(session, false);
+               session_write_full(session) || !turn_allows(session, false) ||
+               session_rests(session);
     case SESSION_WEBSOCKET:
         return !list_empty(&session->login.node) || session_write_full(session) ||
-               session->leaves || !turn_allows(session, false) ||
+               session->leaves || !turn_allows(session, false) || session_rests(session) ||
                (!list_empty(&session->scanning) && session_is_guest(session));
     case SESSION_OPENING:
     case SESSION_STREAMING: /* what still comes is dropped, so that its end is seen */

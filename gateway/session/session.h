@@ -157,6 +157,10 @@ void session_pump(struct session *session);
  * hold too much together, those of the largest holder are ended.
  */
 void session_hold(struct session *session);
+/* A large message was rejected: the large messages of the session's user are not read for a while,
+ * because reading them only to reject them takes CPU time from the ledger. */
+void session_rest(struct session *session);
+bool session_rests(const struct session *session);
 /* True while so much is unsent that nothing more is to be produced. */
 bool session_write_full(const struct session *session);
 

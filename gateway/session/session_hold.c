@@ -8,6 +8,46 @@
 #include "base/check.h"
 #include "base/limits.h"
 
+enum {
+    REST_MS = 50,   /* less than the leader needs for a full queue of large requests */
+    REST_UNITS = 64 /* of input: a smaller message is read during a rest too */
+};
+
+static void on_rest_end(uv_timer_t *timer)
+{
+    struct gateway_worker *worker = timer->data;
+    worker_tick(worker);
+    LIST_FOREACH(node, &worker->unfinished)
+    {
+        struct session *session = CONTAINER_OF(node, struct session, unfinished);
+        if (session->paused) {
+            session_dirty(session);
+        }
+    }
+    worker_flush(worker);
+}
+
+void session_rest(struct session *session)
+{
+    struct gateway_worker *worker = session->worker;
+    (session->delegate != NULL ? session->delegate : session->party)->rests_until_ms =
+        worker->now_ms + REST_MS;
+    if (!uv_is_active((uv_handle_t *)&worker->rest)) {
+        const int result = uv_timer_start(&worker->rest, on_rest_end, REST_MS, 0);
+        assert(result == 0);
+    }
+}
+
+/* Without the timer, nothing would wake a session that rests. */
+bool session_rests(const struct session *session)
+{
+    const struct worker_party *party =
+        session->delegate != NULL ? session->delegate : session->party;
+    return session->member.held[HOLDING_INPUT] >= REST_UNITS &&
+           session->worker->now_ms < party->rests_until_ms &&
+           uv_is_active((const uv_handle_t *)&session->worker->rest);
+}
+
 /* A session that was shed counts as empty: what it has left goes with its connection. */
 static void session_count(struct session *session)
 {

@@ -258,6 +258,7 @@ static void *worker_run(void *data)
         worker_rest(worker);
     }
     uv_close((uv_handle_t *)&worker->sweep, NULL);
+    uv_close((uv_handle_t *)&worker->rest, NULL);
     logins_close(worker);
     feeds_close(worker);
     (void)uv_run(&worker->loop, UV_RUN_NOWAIT);
@@ -313,8 +314,10 @@ static enum status handles_open(struct gateway_worker *worker)
         return STATUS_NETWORK;
     }
     worker->wake.data = worker;
-    const int result = uv_timer_init(&worker->loop, &worker->sweep);
+    const int result =
+        uv_timer_init(&worker->loop, &worker->sweep) | uv_timer_init(&worker->loop, &worker->rest);
     assert(result == 0);
+    worker->rest.data = worker;
     worker->sweep.data = worker;
     logins_open(worker);
     feeds_open(worker);
@@ -406,6 +409,7 @@ void worker_close(struct gateway_worker *worker)
     } else {
         listener_close(worker);
         uv_close((uv_handle_t *)&worker->sweep, NULL);
+        uv_close((uv_handle_t *)&worker->rest, NULL);
         logins_close(worker);
         feeds_close(worker);
     }

@@ -75,6 +75,7 @@ struct gateway_worker {
     struct acceptor acceptor;
     uv_async_t wake;
     uv_timer_t sweep;
+    uv_timer_t rest;             /* ends the rests of session_rest */
     struct queue answers;        /* struct call */
     _Atomic uint32_t calls;      /* submitted, and their answer not yet taken by this thread */
     _Atomic uint32_t answering;  /* threads inside worker_answer */

@@ -211,6 +211,35 @@ static void a_request_in_flight_holds_no_body(void **state)
     }
 }
 
+static bool never_busy(void *data)
+{
+    (void)data;
+    return false;
+}
+
+static bool no_room_for_bulk(void *data, struct client_share share, uint32_t cost)
+{
+    (void)data;
+    (void)share;
+    return cost <= ENTRY_COMMANDS_ENOUGH;
+}
+
+static void rejected_bulk_is_not_parsed_and_its_sender_is_read_again(void **state)
+{
+    (void)state;
+    static char batch[1024 * 1024];
+    (void)snprintf(batch, sizeof batch, "%-*s", (int)sizeof batch - 1, REQUEST("payment.batch"));
+    rig->options.backend.busy = never_busy;
+    rig->options.backend.spares = no_room_for_bulk;
+    rig->times.sweep_ms = UINT32_MAX;
+    rig_start(rig);
+    struct peer *hog = enter(HOG);
+    for (uint32_t i = 0; i < 3; i++) {
+        ask(hog, batch, "overloaded");
+        ask(hog, REQUEST("ledger.totals"), "\"result\"");
+    }
+}
+
 static void without_users_a_subscriber_gives_its_place(void **state)
 {
     (void)state;
@@ -411,6 +440,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_list_does_not_wait_for_all_lists_of_a_sibling, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_delegates_responses_do_not_count_against_its_family,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(rejected_bulk_is_not_parsed_and_its_sender_is_read_again,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(responses_stay_within_their_budget, set_up, tear_down),
     };
