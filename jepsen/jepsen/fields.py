@@ -4,7 +4,7 @@ import json
 import re
 from typing import NamedTuple, Optional
 
-FOLLOWERS = ("capture", "release", "refund")  # kinds that name an earlier payment
+FOLLOWERS = ("capture", "release", "refund", "raise", "lower")  # kinds that name an earlier payment
 
 _TIME = re.compile(r"(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))?Z\Z")
 
@@ -64,8 +64,12 @@ def stored_fields(row, asked):
     if kind in FOLLOWERS:
         if asked.amounts is not None:
             amounts = tuple(int(leg["amount"]) for leg in row["legs"])
+            amounts = (sum(amounts),) if len(asked.amounts) == 1 else amounts
         return _fields(row, (), None, kind, row["original"], amounts)
-    return _fields(row, _legs(row["legs"]), hold_seconds, None, None, None)
+    legs = _legs(row["legs"])
+    if row.get("use_expiring"):
+        legs = (legs[-1]._replace(amount=sum(leg.amount for leg in legs)),)
+    return _fields(row, legs, hold_seconds, None, None, None)
 
 
 def _legs(legs):

@@ -24,6 +24,7 @@ CI = [
     Cell("transfer", "partition,kill", 3, pace=2),
     Cell("holds", "tasks", 3, pace=2),
     Cell("authority", "partition,kill", 3),
+    Cell("credit", "partition,kill", 3, length=0.65),
     Cell("set", "power-cut,slow-disk", 3, length=0.65),
     Cell("register", "pause,partition", 3, length=0.65),
     Cell("idempotency", "packet,disk-full,io-error", 3),
@@ -44,6 +45,7 @@ FULL = [Cell(workload, faults, nodes) for nodes, rows in (
         "set": ("partition", "kill", "power-cut", DISKS, "bit-flip", "all", "join", "resize"),
         "session": ("partition", "packet", "kill", "pause", "all"),
         "authority": ("partition", "kill", "pause", "power-cut", "clock", "all", TASKS),
+        "credit": ("partition,kill", "power-cut", "clock", TASKS),
     }),
     (5, {
         "transfer": ("partition", "kill,pause", "power-cut", "all", TASKS),

@@ -15,6 +15,7 @@ from . import (
     authority,
     availability,
     bank,
+    credit,
     events,
     fate,
     idempotency,
@@ -45,6 +46,7 @@ ALL = {
     "session": session,
     "events": events,
     "authority": authority,
+    "credit": credit,
     "tasks": tasks,
     "replicas": replicas,
     "leaders": leaders,
@@ -56,9 +58,12 @@ ALL = {
 
 def fitting(run):
     """The names of the checkers for a run. The model knows no users, and one seq of a payment:
-    where there are limits and approvals, `authority` goes through the events in its place."""
+    where there are limits and approvals, `authority` goes through the events in its place.
+    `credit` does the same, and also replaces `originals`, which knows no excess."""
     by_model = {"replay", "sequence", "idempotency"}
-    left_out = by_model if run.settings.get("workload") == "authority" else {"authority"}
+    left_out = {"authority": by_model | {"credit"},
+                "credit": by_model | {"authority", "originals"},
+                }.get(run.settings.get("workload"), {"authority", "credit"})
     return [name for name in ALL if name not in left_out]
 
 

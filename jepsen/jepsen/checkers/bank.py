@@ -2,6 +2,7 @@
 
 Debits equal credits in every sum over all accounts; a balance is the difference of its two sides;
 no account is deeper below zero than its overdraft allows, unless that was changed meanwhile.
+Where payments are forced, that holds only for expiring accounts.
 """
 
 from .finding import Findings
@@ -12,8 +13,9 @@ def check(run):
     snapshots = 0
     changed = {op.value["id"] for op in run.ops
                if op.f == "update-account" and "overdraft" in op.value}
+    forces = any(op.value.get("force") for op in run.ops)
     opened = {name: params for name, params in run.commands.accounts.items()
-              if name not in changed}
+              if name not in changed and ("main" in params or not forces)}
     for op in run.ops:
         if op.type != "ok" or op.result is None or op.past:
             continue

@@ -19,7 +19,7 @@ class Balances:
         self.events = events
         self.seq = 0
         self.accounts = collections.defaultdict(lambda: dict.fromkeys(SIDES, 0))
-        self.holding = {}  # id -> the event of a hold, or of a payment that waits
+        self.holding = {}  # id -> the legs that a hold, or a payment that waits, still holds
 
     def advance(self, seq):
         """Goes forward to this seq; returns whether all events up to it are known."""
@@ -34,20 +34,31 @@ class Balances:
             self.accounts[event["id"]] = dict.fromkeys(SIDES, 0)
         if subject != "payment" or what == "approved":
             return
-        ends_hold = event.get("kind") in ("capture", "release") and what != "refused"
-        ended = self.holding.pop(event["original" if ends_hold else "id"], None)
-        if ended is not None:
-            self._add(ended, "held", -1)
+        kind = event.get("kind") if what != "refused" else None
+        legs = [{**leg, "amount": int(leg["amount"])} for leg in event.get("legs", ())]
+        if kind in ("raise", "lower") or (kind == "capture" and event.get("keep")):
+            self._change_hold(event["original"], legs, 1 if kind == "raise" else -1)
+        else:
+            ended = event["original" if kind in ("capture", "release") else "id"]
+            self._add(self.holding.pop(ended, ()), "held", -1)
         if what == "posted":
-            self._add(event, "posted", 1)
+            self._add(legs, "posted", 1)
         elif what in ("held", "pending"):
-            self.holding[event["id"]] = event
-            self._add(event, "held", 1)
+            self.holding[event["id"]] = legs
+            self._add(legs, "held", 1)
 
-    def _add(self, event, what, sign):
-        for leg in event["legs"]:
-            self.accounts[leg["debit"]][f"debits_{what}"] += sign * int(leg["amount"])
-            self.accounts[leg["credit"]][f"credits_{what}"] += sign * int(leg["amount"])
+    def _change_hold(self, identity, legs, sign):
+        """A forced capture may take more than is held, or follow a hold that has ended."""
+        held = self.holding.get(identity, ())
+        self._add(held, "held", -1)
+        for leg, change in zip(held, legs):
+            leg["amount"] = max(0, leg["amount"] + sign * change["amount"])
+        self._add(held, "held", 1)
+
+    def _add(self, legs, what, sign):
+        for leg in legs:
+            self.accounts[leg["debit"]][f"debits_{what}"] += sign * leg["amount"]
+            self.accounts[leg["credit"]][f"credits_{what}"] += sign * leg["amount"]
 
 
 def code_of(event):

@@ -28,7 +28,7 @@ def check(run):
         counts["phantom"] += 1
         findings.error(f"payment {testimony.id}: {text}", [testimony.op], [testimony.seq],
                        [a.params for a in commands.attempts[testimony.id]][:3], testimony.stored)
-    _counted(findings, final, commands)
+    _counted(findings, final, commands, run.events)
     if final.unread:
         findings.doubt(f"{len(final.unread)} payments were not read at the end, the first is "
                        f"{final.unread[0]}")
@@ -63,12 +63,13 @@ def _one(findings, final, commands, identity, attempts, counts):
         counts["resolved_info"] += 1
 
 
-def _counted(findings, final, commands):
-    """ledger.info counts all payments, refused ones included: as many as we know of."""
+def _counted(findings, final, commands, events):
+    """ledger.info counts all payments, also refusals and expiries: as many as we know of."""
     if final.unread:
         return
     for op in final.infos:
         known = sum(1 for c in commands.payments.values() if c.seq <= op.seq)
+        known += sum(e.get("kind") == "expiry" for seq, e in events.items() if seq <= op.seq)
         stored = op.result["payments"]
         if stored != known:
             what = "there is more than was asked for" if stored > known else "payments are lost"

@@ -26,7 +26,7 @@ def check(run):
     originals, counts = {}, {"captures": 0, "releases": 0, "refunds": 0, "ends": 0}
     for identity, command in posted.items():
         fields = command.attempt.fields
-        if fields.follows is None:
+        if fields.follows in (None, "raise", "lower"):
             continue
         counts[fields.follows + "s"] += 1
         original = originals.setdefault(fields.original, Original())

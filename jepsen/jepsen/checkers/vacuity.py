@@ -39,6 +39,7 @@ BY_WORKLOAD = {
     "holds": {"followers": 20, "contested": 100},
     # Ends are rare, and much is meant to be turned away; authority.py has guards of its own.
     "authority": {"ok_per_kind": 5, "ok_percent": 45},
+    "credit": {"ok_per_kind": 5},  # credit.py has guards of its own, too
 }
 WINDOW_SHORT_S = 2.0  # shorter windows need not have seen payments
 
