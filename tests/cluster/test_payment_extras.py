@@ -113,7 +113,7 @@ async def refunds_by_total_return_every_leg_exactly(run):
     assert balances(last) == {carol: 9000, seller: 0, fees: 0, vat: 0}, last
     assert amounts(await client.call(CREATE, first)) == [2963, 311, 59]
     await client.refused(CREATE, {**first, "amount": "1"}, "idempotency_mismatch", param="amount")
-    mixed = legs_payment(leg(carol, seller, 5), leg(book.bank, seller, 5))
+    mixed = legs_payment(leg(carol, seller, 5), leg(book.bank, fees, 5))
     await client.call(CREATE, mixed)
     await client.refused(CREATE, follow("refund", mixed, 4), "original_differs")
 

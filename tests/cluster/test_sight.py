@@ -48,6 +48,9 @@ async def secrets(run, cluster, ann, world):
     await client.call("account.update", {"id": "carol", "overdraft": "1"})
     await client.call("account.update", {"id": "shop", "overdraft": str(1 + more),
                                          "metadata": {"of": boss}})
+    await client.call("account.open", {"id": "gift", "currency": "EUR", "main": "shop", "pays": "*",
+                                       "expires_at": f"{2100 + more}-01-01T00:00:00Z",
+                                       "expires_to": "bank"})
 
 
 def payments(first):
@@ -59,13 +62,14 @@ def payments(first):
              payment("shop", "bank", 99999, hold_seconds=9), {"raise": uid(13), "amount": "1"},
              payment("shop", "carol", 99999, up_to=True, total="99999"),
              payment("shop", "bank", 99999, up_to=True, valid_until="2020-01-01T00:00:00Z"),
-             payment("carol", "shop", 1, conditions=[{"account": "shop", "min": "550"}])]
+             payment("carol", "shop", 1, conditions=[{"account": "shop", "min": "550"}]),
+             payment("shop", "bank", 99999, use_expiring=True), {"lower": uid(13), "amount": "1"}]
     return [{**one, "id": uid(first + index)} for index, one in enumerate(fresh)] + [
         payment("bank", "shop", 5, id=uid(12)), payment("shop", "carol", 7, id=uid(15)),
         payment("shop", "carol", 9999, id=uid(17))]
 
 
-ACCOUNTS = ("carol", "shop", "vault", "carola")
+ACCOUNTS = ("carol", "shop", "vault", "carola", "gift")
 CURSORS = [str(seq) for seq in range(1, 25)]
 NO_KEY = "1" * 64
 EFFECTIVE = {"effective_before": "2200-01-01T00:00:00Z"}
@@ -96,7 +100,7 @@ QUESTIONS = {
     "account.get": [{"id": one, **when} for one in ACCOUNTS
                     for when in ({}, {"at": 20}, EFFECTIVE)],
     "account.list": [{}, {"at": 20}, {"prefix": "v"}, {"prefix": "car", "limit": 1}] + [
-        {"cursor": one} for one in CURSORS] + [EFFECTIVE],
+        {"cursor": one} for one in CURSORS] + [EFFECTIVE] + [{"main": one} for one in ACCOUNTS],
     "account.statement": [{"id": one, **when} for one in ACCOUNTS for when in ({}, EFFECTIVE)],
     "period.get": [{}],
     "period.set": [{"window_seconds": 1}],
@@ -111,9 +115,11 @@ QUESTIONS = {
     "key.create": [{"user": "boss", "fingerprint": NO_KEY}],
     "key.end": [{"user": "boss", "number": 1}],
     "mandate.create": [{"id": "vault", "holder": "boss", "debit": "shop"}],
+    "mandate.update": [{"id": one, "until": "2200-01-01T00:00:00Z"} for one in ("till", "vault")],
     "mandate.end": [{"id": "till"}, {"id": "vault"}],
     "mandate.list": [{}, {"holder": "boss"}],
     "rule.create": [{"id": "boss", "debit": "bank", "currency": "EUR", "max": "1000"}],
+    "rule.update": [{"id": "boss", "max": "1000"}],
     "rule.end": [{"id": "boss"}],
     "rule.list": [{}, {"account": "carol"}, {"account": "shop"}, {"account": "bank"}],
     "metadata.erase": [{"record": seq, "record_time": "2026-01-01T00:00:00Z"} for seq in (9, 999)],
