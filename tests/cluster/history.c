@@ -16,6 +16,9 @@
 #define SECOND_NS INT64_C(1000000000)
 
 enum { STEPS = 600, ITEMS_MAX = 3, ACCOUNTS = 24, CURRENCIES = 3, DAY_S = 86400 };
+/* The test expects every lost payment back under its id. A restored cluster makes its own expiries,
+ * so these histories have no expiring credit. */
+enum { HISTORY_LEVEL = LEVEL_BOOKS };
 
 /* 2100-01-28, so that the history crosses a month end, and a development node can go there. */
 static const int64_t START_NS = INT64_C(4104777600) * SECOND_NS;
@@ -137,10 +140,10 @@ static void step_run(void)
 static void books_open(void)
 {
     /* An empty ledger takes its level without a seq. */
-    (void)ledger_run(&(struct command){.kind = COMMAND_LEVEL_RAISE, .level_raise.to = LEVEL_NEWEST},
-                     1);
-    world.model.level = LEVEL_NEWEST;
-    office_init(&office, LEVEL_NEWEST);
+    (void)ledger_run(
+        &(struct command){.kind = COMMAND_LEVEL_RAISE, .level_raise.to = HISTORY_LEVEL}, 1);
+    world.model.level = HISTORY_LEVEL;
+    office_init(&office, HISTORY_LEVEL);
     for (uint32_t i = 0; is_office && i < OFFICE_OPENING; i++) {
         const struct command command = office_opening(&office, i);
         (void)ledger_run(&command, 1);
