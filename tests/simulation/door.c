@@ -107,10 +107,20 @@ uint64_t responses_count(struct session *session)
     return session->waiting_bytes;
 }
 
+void session_rest(struct session *session)
+{
+    (void)session;
+}
+
 bool responses_admit(struct session *session)
 {
     (void)session;
     return true;
+}
+
+void party_count_request(const struct session *session)
+{
+    (void)session;
 }
 
 void party_report(const struct session *session, enum shortage shortage)
