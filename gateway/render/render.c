@@ -139,7 +139,7 @@ void outcome_error_write(struct json_writer *writer, const struct outcome *outco
 {
     const struct code_info *info = code_info(outcome->code);
     assert(info != NULL);
-    uint8_t message_bytes[FAILURE_MESSAGE_BYTES_MAX];
+    uint8_t message_bytes[OUTCOME_MESSAGE_BYTES_MAX];
     struct buffer message = scratch_of(message_bytes, sizeof message_bytes);
     uint8_t param_bytes[FAILURE_PARAM_BYTES_MAX];
     struct buffer param = scratch_of(param_bytes, sizeof param_bytes);

@@ -189,6 +189,8 @@ enum status MUST_CHECK currency_shown_read(struct reader *reader, struct currenc
 enum status MUST_CHECK sender_shown_read(struct reader *reader, struct sender_shown *view);
 enum status MUST_CHECK payment_shown_read(struct reader *reader, struct payment_shown *view);
 
+enum { OUTCOME_MESSAGE_BYTES_MAX = 512 };
+
 /*
  * One sentence for people: "alice has 500 available, 1999 needed"; else the code's own text and the
  * subject: "there is no such account: bob". For refusals; appends to out.

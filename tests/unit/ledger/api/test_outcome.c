@@ -189,6 +189,28 @@ static void check_message(const struct outcome *outcome, const char *wanted)
     buffer_deinit(&out);
 }
 
+static void the_longest_messages_fit(void **state)
+{
+    (void)state;
+    static char subject[REFERENCE_BYTES_MAX];
+    static struct outcome outcome = {.subject = {.data = subject, .size = sizeof subject},
+                                     .leg = LEGS_MAX - 1,
+                                     .available = -(i128)BALANCE_LIMIT,
+                                     .needed = BALANCE_LIMIT};
+    memset(subject, 'a', sizeof subject);
+    for (outcome.code = 1; outcome.code <= CODE_VALUE_MAX; outcome.code++) {
+        for (uint32_t i = 0; code_info(outcome.code) != NULL && i < 2 * FIELD_COUNT; i++) {
+            struct buffer out;
+            buffer_init(&out, OUTCOME_MESSAGE_BYTES_MAX);
+            outcome.kind = i % 2 == 0 ? COMMAND_PAYMENT : COMMAND_ACCOUNT_UPDATE;
+            outcome.field = (enum field)(i / 2);
+            outcome_message(&outcome, &out);
+            assert_false(out.failed);
+            buffer_deinit(&out);
+        }
+    }
+}
+
 static void messages_are_sentences(void **state)
 {
     (void)state;
@@ -267,6 +289,7 @@ int main(void)
         cmocka_unit_test(damaged_outcomes_are_refused),
         cmocka_unit_test(a_detail_says_something),
         cmocka_unit_test(rows_show_the_rest_where_it_is_known),
+        cmocka_unit_test(the_longest_messages_fit),
         cmocka_unit_test(messages_are_sentences),
         cmocka_unit_test(paths_are_as_the_client_wrote_them),
     };
