@@ -139,8 +139,10 @@ int main(int argc, char **argv)
     }
     const int begin = command_begin(argc, argv);
     if (begin < argc && strcmp(argv[begin], "help") == 0) {
+        verb_synonym(argv + begin + 1, argc - begin - 1);
         return (int)help(argc - begin - 1, argv + begin + 1);
     }
+    verb_synonym(argv + begin, argc - begin);
     int used = 0;
     struct command_verb made;
     const struct verb *verb = verb_find(argv + begin, argc - begin, &used, &made);

@@ -234,7 +234,7 @@ static const struct command_row rows[] = {
         {.method = "mandate.update",
          .event = "mandate.updated",
          .level = LEVEL_CARDS,
-         .summary = "Changes a mandate's limit or end, and keeps its count; safe to retry",
+         .summary = "Changes a mandate's limit or end, keeping its count; safe to retry",
          .fields = mandate_update_fields,
          .fields_count = ARRAY_COUNT(mandate_update_fields),
          .shown = SHOWN_MANDATE,
@@ -248,8 +248,7 @@ static const struct command_row rows[] = {
     [COMMAND_RULE_UPDATE] = {.method = "rule.update",
                              .event = "rule.updated",
                              .level = LEVEL_CARDS,
-                             .summary =
-                                 "Changes a rule's limit, and keeps its counts; safe to retry",
+                             .summary = "Changes a rule's limit, keeping its counts; safe to retry",
                              .fields = rule_update_fields,
                              .fields_count = ARRAY_COUNT(rule_update_fields),
                              .shown = SHOWN_RULE,

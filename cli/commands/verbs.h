@@ -47,6 +47,8 @@ const struct verb *verb_find(char *const *words, int count, int *used, struct co
 bool verb_help(FILE *out, const char *topic);
 /* Prints the man page payledger(1), dated today. */
 void verbs_man(FILE *out);
+/* If the words name no command, replaces a second word that is a synonym, as in `key revoke`. */
+void verb_synonym(char **words, int count);
 /* Reports that the words name no command, and suggests some. `second` may be NULL. */
 void verb_unknown(FILE *out, const char *first, const char *second);
 

@@ -1,4 +1,4 @@
-/* Prints the help texts, and suggestions for an unknown command. */
+/* Prints the help texts, and finds what an unknown command may mean. */
 #include "cli/commands/verbs.h"
 
 #include "base/check.h"
@@ -60,6 +60,68 @@ static bool summaries_print(FILE *out, const char *word)
     return found;
 }
 
+/* Second words that people try, and those that they mean. */
+static struct {
+    const char *tried;
+    char meant[sizeof("create")];
+} synonyms[] = {{"create", "open"}, {"add", "open"},   {"new", "open"},  {"add", "create"},
+                {"new", "create"},  {"show", "get"},   {"get", "show"},  {"ls", "list"},
+                {"revoke", "end"},  {"delete", "end"}, {"remove", "end"}};
+
+/* These are permanent or stop a node, so a slip must not lead to them. */
+static const char *const drastic[] = {
+    "key end",        "mandate end",     "rule end",    "erase",      "pki revoke",
+    "cluster remove", "cluster upgrade", "access open", "refund-all", "capture-all"};
+
+static bool is_drastic(const struct verb *verb)
+{
+    for (uint32_t i = 0; i < ARRAY_COUNT(drastic); i++) {
+        if (strcmp(verb->name, drastic[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void verb_synonym(char **words, int count)
+{
+    struct command_verb made;
+    int used = 0;
+    if (count < 2 || verb_find(words, count, &used, &made) != NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < ARRAY_COUNT(synonyms); i++) {
+        char *const meant[] = {words[0], synonyms[i].meant};
+        const struct verb *verb =
+            strcmp(words[1], synonyms[i].tried) == 0 ? verb_find(meant, 2, &used, &made) : NULL;
+        /* `access create` is no way to say that everyone may pay. */
+        if (verb != NULL && strcmp(words[0], "access") != 0) {
+            words[1] = synonyms[i].meant;
+            return;
+        }
+    }
+}
+
+static bool word_is_near(const char *given, struct text known)
+{
+    char name[NEAREST_NAME_BYTES_MAX + 1];
+    (void)snprintf(name, sizeof(name), "%.*s", (int)known.size, known.data);
+    struct nearest nearest = {.given = text_of(given)};
+    nearest_offer(&nearest, name);
+    return nearest.hint[0] != '\0' && (nearest.edits <= 1 || known.size > strlen("update"));
+}
+
+/* Word by word, because `key revoke` is near to `pki revoke` as a whole, but is no slip for it. */
+static bool verb_is_near(const struct verb *verb, const char *first, const char *second)
+{
+    const char *space = strchr(verb->name, ' ');
+    if (space == NULL) {
+        return true;
+    }
+    return second != NULL && word_is_near(second, text_of(space + 1)) &&
+           word_is_near(first, (struct text){verb->name, (size_t)(space - verb->name)});
+}
+
 void verb_unknown(FILE *out, const char *first, const char *second)
 {
     char both[2 * NEAREST_NAME_BYTES_MAX];
@@ -70,7 +132,9 @@ void verb_unknown(FILE *out, const char *first, const char *second)
     const struct verb *verb = NULL;
     for (uint32_t i = 0; (verb = verb_at(i, &made)) != NULL; i++) {
         nearest.given = text_of(strchr(verb->name, ' ') != NULL ? both : first);
-        nearest_offer(&nearest, verb->name);
+        if (!is_drastic(verb) && verb_is_near(verb, first, second)) {
+            nearest_offer(&nearest, verb->name);
+        }
     }
     (void)fputs("payledger: unknown command '", out);
     escape_message(out, text_of(both));

@@ -290,7 +290,7 @@ func (s MandateService) List(ctx context.Context, params MandateListParams) *Lis
 	})
 }
 
-// Update calls mandate.update. Changes a mandate's limit or end, and keeps its count; safe to retry.
+// Update calls mandate.update. Changes a mandate's limit or end, keeping its count; safe to retry.
 func (s MandateService) Update(ctx context.Context, params MandateUpdateParams) (*MandateUpdateResult, error) {
 	return invoke[MandateUpdateResult](ctx, s.client, "mandate.update", params)
 }
@@ -385,7 +385,7 @@ func (s RuleService) List(ctx context.Context, params RuleListParams) *List[Rule
 	})
 }
 
-// Update calls rule.update. Changes a rule's limit, and keeps its counts; safe to retry.
+// Update calls rule.update. Changes a rule's limit, keeping its counts; safe to retry.
 func (s RuleService) Update(ctx context.Context, params RuleUpdateParams) (*RuleUpdateResult, error) {
 	return invoke[RuleUpdateResult](ctx, s.client, "rule.update", params)
 }

@@ -1847,7 +1847,7 @@ type PeriodSetResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// MandateUpdateResult is the result of mandate.update. Changes a mandate's limit or end, and keeps its
+// MandateUpdateResult is the result of mandate.update. Changes a mandate's limit or end, keeping its
 // count; safe to retry.
 type MandateUpdateResult struct {
 	// ID: id of the mandate
@@ -1892,7 +1892,7 @@ type MandateUpdateResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// RuleUpdateResult is the result of rule.update. Changes a rule's limit, and keeps its counts; safe to
+// RuleUpdateResult is the result of rule.update. Changes a rule's limit, keeping its counts; safe to
 // retry.
 type RuleUpdateResult struct {
 	// ID: id of the rule
@@ -2936,8 +2936,8 @@ func (p PeriodSetParams) wire() any {
 	}{plain(p), unlessZero(p.ClosedBefore)}
 }
 
-// MandateUpdateParams has the parameters of mandate.update. Changes a mandate's limit or end, and
-// keeps its count; safe to retry.
+// MandateUpdateParams has the parameters of mandate.update. Changes a mandate's limit or end, keeping
+// its count; safe to retry.
 type MandateUpdateParams struct {
 	// ID: id of the mandate
 	ID string `json:"id"`
@@ -2962,8 +2962,8 @@ func (p MandateUpdateParams) wire() any {
 	}{plain(p), unlessZero(p.Until)}
 }
 
-// RuleUpdateParams has the parameters of rule.update. Changes a rule's limit, and keeps its counts;
-// safe to retry.
+// RuleUpdateParams has the parameters of rule.update. Changes a rule's limit, keeping its counts; safe
+// to retry.
 type RuleUpdateParams struct {
 	// ID: id of the rule
 	ID string `json:"id"`

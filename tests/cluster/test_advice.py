@@ -46,8 +46,15 @@ async def mistyped_commands_and_options(run):
                          (("accounts", "list"), "account list"), (("help", "histroy"), "history"),
                          (("pay", "--refrence=1"), "--reference"), (("totals", "--jsn"), "--json")):
         assert f"did you mean '{meant}'?" in usage_error(cluster, *words)
-    assert "payledger account open" in usage_error(cluster, "account", "create")
-    assert "did you mean" not in usage_error(cluster, "frobnicate")
+    assert "payledger account open" in usage_error(cluster, "account", "make")
+    for words in ("frobnicate", "node revoke", "key and", "pki revok", "eraes", "access create",
+                  "account delete", "account dilate", "user remove", "refund-al"):
+        assert "did you mean" not in usage_error(cluster, *words.split()), words
+    for tried, meant in (("key revoke", "key end"), ("account create", "account open"),
+                         ("user add", "user create"), ("account show", "account get"),
+                         ("rule delete", "rule end"), ("cluster add", "cluster add")):
+        assert usage_error(cluster, *tried.split()).startswith(f"payledger {meant}: "), tried
+        assert cluster.tool("help", *tried.split()).stdout.startswith(f"payledger {meant} ")
     for words in (("completion", "\x1b[2J"), ("help", "\x1b[2J"), ("--\x1b[2J",)):
         assert "?[2J" in usage_error(cluster, *words)
     done = cluster.tool("completion", "bash", env={"PAYLEDGER_NODES": "http://"})

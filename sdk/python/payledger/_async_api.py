@@ -667,7 +667,7 @@ class MandateMethods:
         if_seq: int | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.MandateUpdateResult]:
-        """Changes a mandate's limit or end, and keeps its count; safe to retry.
+        """Changes a mandate's limit or end, keeping its count; safe to retry.
 
         Args:
             id: id of the mandate
@@ -1105,7 +1105,7 @@ class RuleMethods:
         if_seq: int | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.RuleUpdateResult]:
-        """Changes a rule's limit, and keeps its counts; safe to retry.
+        """Changes a rule's limit, keeping its counts; safe to retry.
 
         Args:
             id: id of the rule

@@ -218,7 +218,7 @@ export abstract class Api {
     list: (params?: t.MandateListParams, options?: CallOptions):
     Listing<t.Mandate, t.MandateListResult> =>
       this.list('mandate.list', 'mandates', params, options),
-    /** Changes a mandate's limit or end, and keeps its count; safe to retry. */
+    /** Changes a mandate's limit or end, keeping its count; safe to retry. */
     update: (params: t.MandateUpdateParams, options?: CallOptions):
     Promise<t.MandateUpdateResult> =>
       this.call('mandate.update', params, options) as Promise<t.MandateUpdateResult>,
@@ -293,7 +293,7 @@ export abstract class Api {
     list: (params?: t.RuleListParams, options?: CallOptions):
     Listing<t.Rule, t.RuleListResult> =>
       this.list('rule.list', 'rules', params, options),
-    /** Changes a rule's limit, and keeps its counts; safe to retry. */
+    /** Changes a rule's limit, keeping its counts; safe to retry. */
     update: (params: t.RuleUpdateParams, options?: CallOptions):
     Promise<t.RuleUpdateResult> =>
       this.call('rule.update', params, options) as Promise<t.RuleUpdateResult>,

@@ -814,7 +814,7 @@ public abstract class Api {
       return invokeAsync("mandate.list", params, MandateListResult.class, Mode.PLAIN);
     }
 
-    /** Changes a mandate's limit or end, and keeps its count; safe to retry. */
+    /** Changes a mandate's limit or end, keeping its count; safe to retry. */
     public MandateUpdateResult update(MandateUpdateParams params) {
       return invoke("mandate.update", params, MandateUpdateResult.class, Mode.PLAIN);
     }
@@ -1064,7 +1064,7 @@ public abstract class Api {
       return invokeAsync("rule.list", params, RuleListResult.class, Mode.PLAIN);
     }
 
-    /** Changes a rule's limit, and keeps its counts; safe to retry. */
+    /** Changes a rule's limit, keeping its counts; safe to retry. */
     public RuleUpdateResult update(RuleUpdateParams params) {
       return invoke("rule.update", params, RuleUpdateResult.class, Mode.PLAIN);
     }

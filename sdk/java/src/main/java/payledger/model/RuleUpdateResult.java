@@ -7,7 +7,7 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * The result of rule.update. Changes a rule's limit, and keeps its counts; safe to retry. An absent
+ * The result of rule.update. Changes a rule's limit, keeping its counts; safe to retry. An absent
  * member is null, or false for a flag.
  *
  * @param id id of the rule
