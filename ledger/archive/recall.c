@@ -99,7 +99,6 @@ enum status ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
                 payment->has_end ? payment->ends_ns : hold_ends_ns(payment, shown.outcome.time_ns);
         }
         for (uint32_t i = 0; payment->kind == KIND_HOLD && i < payment->legs_count; i++) {
-            hold->captured[i] = shown.taken[i];
             hold->has_captures = hold->has_captures || shown.taken[i] > 0;
             hold->outgrown =
                 hold->outgrown || (payment->use_expiring && payment->legs[i].amount == 0 &&

@@ -35,7 +35,6 @@ struct hold_recalled {
     bool has_captures;
     bool outgrown;   /* it has use_expiring, and a leg that began at 0 has grown */
     int64_t ends_ns; /* of a hold, with its extensions */
-    u128 captured[LEGS_MAX];
 };
 
 /* Any thread. STATUS_CORRUPT, STATUS_IO. */

@@ -1,7 +1,9 @@
 /*
  * payledger-history DIR: runs random requests of the reference model, by PAYLEDGER_SEED. It writes
  * two backups: DIR/whole has the whole history, and DIR/cut ends at a random point. Every fourth
- * seed draws from the workload of approvals. The last line has the model's posted balances.
+ * seed draws from the workload of approvals, one from that of cards, and one stays at level 4.
+ * Credit expires within seconds for every third seed, and otherwise outlasts the history and its
+ * recovery. The last line has the model's posted balances.
  */
 #include "base/text/amount.h"
 #include "ledger/model/level.h"
@@ -16,9 +18,6 @@
 #define SECOND_NS INT64_C(1000000000)
 
 enum { STEPS = 600, ITEMS_MAX = 3, ACCOUNTS = 24, CURRENCIES = 3, DAY_S = 86400 };
-/* The test expects every lost payment back under its id. A restored cluster makes its own expiries,
- * so these histories have no expiring credit. */
-enum { HISTORY_LEVEL = LEVEL_BOOKS };
 
 /* 2100-01-28, so that the history crosses a month end, and a development node can go there. */
 static const int64_t START_NS = INT64_C(4104777600) * SECOND_NS;
@@ -27,6 +26,19 @@ static struct model_world world;
 static struct office office;
 static bool is_office;
 static enum code codes[ITEMS_MAX]; /* of the ledger's last request */
+
+static int64_t expiry_of(int64_t drawn_ns)
+{
+    return drawn_ns == 0 || test_seed() % 3 == 1 ? drawn_ns : drawn_ns + 400 * (DAY_S * SECOND_NS);
+}
+
+static struct command office_command(struct command command)
+{
+    if (command.kind == COMMAND_ACCOUNT_OPEN && command.account_open.has_expires_at) {
+        command.account_open.expires_at_ns = expiry_of(command.account_open.expires_at_ns);
+    }
+    return command;
+}
 
 /* Tells the model of the holds, approvals and credit that ran out. They come first in an entry. */
 static int64_t deadlines_run(const struct ledger_entry *entry)
@@ -110,6 +122,7 @@ static struct model_command command_draw(bool only_payment)
             command.payment->hold_seconds *= DAY_S;
             command.payment->extend_seconds *= DAY_S;
         }
+        command.credit.expires_ns = expiry_of(command.credit.expires_ns);
         if (!model_one_in(&world, 8)) {
             command.sender = MODEL_LOCAL;
             command.sender_key = 0;
@@ -124,7 +137,7 @@ static void step_run(void)
         bool recorded = false;
         world.leader.now_ns += (int64_t)model_below(&world, SECOND_NS / 4);
         const struct command command =
-            office_draw(&office, test_random(&world.random), world.leader.now_ns);
+            office_command(office_draw(&office, test_random(&world.random), world.leader.now_ns));
         (void)office_run(&office, &command, ledger_run(&command, 1), &recorded);
         return;
     }
@@ -139,13 +152,13 @@ static void step_run(void)
 
 static void books_open(void)
 {
+    const uint32_t level = test_seed() % 4 == 3 ? LEVEL_BOOKS : LEVEL_NEWEST;
     /* An empty ledger takes its level without a seq. */
-    (void)ledger_run(
-        &(struct command){.kind = COMMAND_LEVEL_RAISE, .level_raise.to = HISTORY_LEVEL}, 1);
-    world.model.level = HISTORY_LEVEL;
-    office_init(&office, HISTORY_LEVEL);
+    (void)ledger_run(&(struct command){.kind = COMMAND_LEVEL_RAISE, .level_raise.to = level}, 1);
+    world.model.level = level;
+    office_init(&office, level);
     for (uint32_t i = 0; is_office && i < OFFICE_OPENING; i++) {
-        const struct command command = office_opening(&office, i);
+        const struct command command = office_command(office_opening(&office, i));
         (void)ledger_run(&command, 1);
     }
     for (int i = 0; !is_office && i < CURRENCIES; i++) {
@@ -192,6 +205,7 @@ int main(int count, char **words)
     model_world_open(&world, (uint64_t)2 * STEPS * ITEMS_MAX);
     world.leader.now_ns = START_NS;
     is_office = test_seed() % 4 == 0;
+    world.cards_percent = test_seed() % 4 == 2 ? 90 : world.cards_percent;
     books_open();
     const uint64_t cut = model_below(&world, STEPS - STEPS / 5);
     for (uint64_t step = 0; step < STEPS; step++) {

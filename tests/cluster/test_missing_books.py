@@ -253,12 +253,13 @@ async def a_restore_prints_no_text_that_was_erased_later(run):
 
 
 async def books(node):
-    """The ids that posted, and the sums by pair of accounts and effective time."""
+    """The ids that posted, and the sums by pair of accounts and effective time. Each cluster makes
+    its own expiries, so those are left out."""
     ids, sums, page = set(), collections.Counter(), {"end": False, "cursor": None}
     while not page["end"]:
         page = await node.call("event.list", {"types": ["payment.posted"], "limit": 1000,
                                               "cursor": page["cursor"]})
-        for event in page["events"]:
+        for event in (one for one in page["events"] if one.get("kind") != "expiry"):
             ids.add(event["id"])
             for leg in event["legs"]:
                 time = event.get("effective_at", event["time"])
@@ -313,7 +314,9 @@ async def random_recovery(node, seed):
     different = node.differences()
     assert not new_sums - sums, "money moved that the lost history did not move"
     assert ids - new_ids <= set(different)
-    if found.returncode == 0:
+    credit = [one for one in (await node.call("account.list", {"limit": 1000}))["accounts"]
+              if "main" in one and time_of(one["expires_at"]) < now]
+    if found.returncode == 0 and not credit:
         # A hold that expired in the cluster for lack of its extension cannot come back.
         assert all(text.startswith("status: raised") and "hold_ended" in text
                    for text in different.values()) and new_sums == sums, different

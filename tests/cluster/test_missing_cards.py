@@ -41,21 +41,43 @@ async def clearings_and_credit_come_back_with_their_amounts(run):
 
 
 @case(60)
+async def late_clearings_need_no_credit_that_returned_after_the_first(run):
+    async with programme(run) as node:
+        await grant(node, "plan", 10)
+        await node.mark()
+        await node.pay(late := hold(4, use_expiring=True))
+        await node.clock(NEXT_DAY)
+        first, second, cash = (follow("capture", late, amount=one, force=True)
+                               for one in ("10", "5", "8"))
+        await node.pay(first, follow("refund", first, amount="5"), second, cash,
+                       follow("refund", cash, amount="1"),
+                       follow("refund", late, amount="9", all_captures=True))
+        before = await state(node, *ACCOUNTS)
+        await node.lose(LATER)
+        assert "overdraft" not in node.missing().stdout
+        for _ in range(2):
+            await node.recover()
+            assert await state(node, *ACCOUNTS) == before
+        assert amounts(await node.get(late), "captured") == [15]
+
+
+@case(60)
 async def cash_never_pays_for_credit_that_has_expired_since(run):
     async with programme(run) as node:
         await grant(node, "plan", 100)
         await node.mark()
         sale = payment("ann", "shop", 30, use_expiring=True)
-        await node.pay(sale)
+        reserved = hold(20, use_expiring=True)
+        await node.pay(sale, reserved, capture := follow("capture", reserved))
         await node.clock(JANUARY)
         await node.call("ledger.info")
         before = await state(node, *ACCOUNTS)
         await node.lose(FEBRUARY)
         requests = node.missing().stdout
-        assert len(requests.splitlines()) == 1, requests
+        assert len(requests.splitlines()) == 2, requests
         await node.send(requests)
-        assert list(node.differences()) == [sale["id"]]
-        assert "account_expired" in node.differences()[sale["id"]]
+        assert list(node.differences()) == [sale["id"], capture["id"]]
+        assert all("refused (account_expired)" in one for one in node.differences().values())
         assert await state(node, "ann", "promo") == [(1000, 0), (0, 0)]
-        await node.pay(payment("promo", "shop", 30))
+        await node.pay(payment("promo", "shop", 50))
         assert await state(node, *ACCOUNTS) == before

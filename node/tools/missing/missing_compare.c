@@ -120,6 +120,11 @@ static bool same(const struct pair *pair, const char *what, struct text old, str
     return false;
 }
 
+static struct text error_code(const struct value *payment)
+{
+    return missing_text(value_member(value_member(payment, "error"), "data"), "code");
+}
+
 static bool same_status(const struct pair *pair, const char *old)
 {
     enum { STATUS_TEXT_BYTES = 96 };
@@ -128,8 +133,7 @@ static bool same_status(const struct pair *pair, const char *old)
         return true;
     }
     struct text now = pair->there != NULL ? missing_text(pair->there, "status") : TEXT("absent");
-    const struct text code =
-        missing_text(value_member(value_member(pair->there, "error"), "data"), "code");
+    const struct text code = error_code(pair->there);
     if (code.size > 0) {
         (void)snprintf(refusal, sizeof(refusal), "refused (%.*s)", (int)code.size, code.data);
         now = text_of(refusal);
@@ -158,7 +162,13 @@ static void part_compare(void *data, uint64_t seq, const struct command *command
     }
     char time[TIME_TEXT_BYTES];
     time_format(payment->effective_at_ns, time);
-    const struct pair pair = pair_find(comparison, seq, &payment->id);
+    struct pair pair = pair_find(comparison, seq, &payment->id);
+    if (pair.there == NULL && payment->kind == KIND_CAPTURE) {
+        /* A capture whose hold is refused in the same batch leaves no record of its own. */
+        const struct pair hold = pair_find(comparison, seq, &payment->original);
+        pair.there =
+            text_equal(error_code(hold.there), TEXT("account_expired")) ? hold.there : NULL;
+    }
     if (same_status(&pair, "posted") && same_amounts(&pair, payment)) {
         (void)same(&pair, "effective time", text_of(time), effective_of(pair.there));
     }
@@ -175,9 +185,8 @@ static void posted_compare(struct comparison *comparison, const struct decision 
     if (!payment->has_effective_at) {
         payment->effective_at_ns = decision->time_ns;
     }
-    if ((posted != NULL && posted->is_plain &&
-         !missing_capture_detach(comparison->missing, &comparison->detached, &comparison->dropped,
-                                 decision->seq, payment)) ||
+    if ((posted != NULL && posted->is_plain && payment->kind == KIND_CAPTURE &&
+         !missing_capture_detach(&comparison->detached, &comparison->dropped, payment)) ||
         !detached_charge(&comparison->detached, comparison->missing, decision->seq, &dated,
                          part_compare, comparison)) {
         comparison->failed = true;

@@ -73,6 +73,17 @@ static uint64_t legs_dropped(const struct buffer *dropped, const struct payment 
     return legs;
 }
 
+static bool takes_dropped(const struct buffer *dropped, const struct payment *capture)
+{
+    const uint64_t legs = legs_dropped(dropped, capture);
+    for (uint32_t i = 0; i < capture->legs_count; i++) {
+        if ((legs & leg_bit(i)) != 0 && capture->legs[i].amount > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool missing_amounts_fix(struct buffer *dropped, struct payment *payment)
 {
     const struct dropped_legs own = {.payment = payment->id,
@@ -285,17 +296,9 @@ bool detached_charge(struct detached *detached, struct missing *missing, uint64_
     return true;
 }
 
-bool missing_capture_detach(struct missing *missing, struct detached *detached,
-                            struct buffer *dropped, uint64_t seq, struct payment *payment)
+bool missing_capture_detach(struct detached *detached, struct buffer *dropped,
+                            struct payment *payment)
 {
-    bool expired = false;
-    if (payment->kind == KIND_CAPTURE && !payment->force &&
-        !missing_hold_expired(missing, payment, &expired)) {
-        return false;
-    }
-    if (!expired) {
-        return true;
-    }
     const bool added = detached_add(detached, payment);
     struct dropped_legs own = {.payment = payment->id};
     uint32_t count = 0;
@@ -318,11 +321,27 @@ bool missing_capture_detach(struct missing *missing, struct detached *detached,
     payment->legs_count = count;
     payment->short_form = count == 1;
     payment->has_amounts = false;
-    char id[UUID_TEXT_BYTES];
-    uuid_format(&payment->id, id);
-    (void)fprintf(stderr,
-                  "payledgerd: seq %llu: the hold of capture %s has expired in the cluster: the "
-                  "capture comes back as a plain payment with the same id\n",
-                  (unsigned long long)seq, id);
     return true;
+}
+
+bool missing_capture_adapt(struct missing *missing, struct detached *detached,
+                           struct buffer *dropped, uint64_t seq, bool is_rebuilt,
+                           struct payment *capture)
+{
+    bool expired = false;
+    capture->force = capture->force || is_rebuilt;
+    if (!capture->force && !missing_hold_expired(missing, capture, &expired)) {
+        return false;
+    }
+    if (!expired && !(is_rebuilt && takes_dropped(dropped, capture))) {
+        return true;
+    }
+    char id[UUID_TEXT_BYTES];
+    uuid_format(&capture->id, id);
+    (void)fprintf(stderr,
+                  "payledgerd: seq %llu: the hold of capture %s %s: the capture comes back as a "
+                  "plain payment with the same id\n",
+                  (unsigned long long)seq, id,
+                  expired ? "has expired in the cluster" : "comes back without one of its legs");
+    return missing_capture_detach(detached, dropped, capture);
 }

@@ -9,6 +9,7 @@
 enum comes_back {
     BACK_AS_ASKED,
     BACK_BEHIND_ITS_HOLD, /* a capture: both in one atomic batch */
+    BACK_FORCED,          /* a later capture of a rebuilt hold */
     BACK_REFUSED,         /* its id stays used, and nothing happens */
     BACK_NOT,
     BACK_LASTING /* a hold that later requests will capture: it must not expire before them */
@@ -22,8 +23,9 @@ enum comes_back missing_hold(const struct hold_recalled *hold, uint64_t common,
                              const struct payment *payment);
 
 /*
- * A lost hold that has ended comes back with exactly what was captured of it, if its own amounts
- * cannot carry its captures: a forced one came after its end, or took from a leg of 0.
+ * A lost hold that has ended is rebuilt if its own amounts cannot carry its captures: a forced one
+ * came after its end, or one took from a leg of 0. It then holds exactly its first capture, and the
+ * others exceed it. Holding more would need money that its accounts may have received only later.
  */
 bool missing_hold_is_rebuilt(const struct hold_recalled *hold);
 
@@ -56,13 +58,21 @@ bool detached_charge(struct detached *detached, struct missing *missing, uint64_
                      const struct command *command, detached_use use, void *data);
 
 /*
- * Turns the capture of a hold that has expired in the cluster into a plain payment with the same id
- * and the captured amounts, and adds it to `detached`. Legs of 0 are removed, and noted in
- * `dropped` for missing_amounts_fix. Leaves any other payment as it is, also a forced capture.
- * False: an error was printed.
+ * Turns a capture into a plain payment with the same id and the captured amounts, and adds it to
+ * `detached`. Legs of 0 are removed, and noted in `dropped` for missing_amounts_fix. False: an
+ * error was printed.
  */
-bool missing_capture_detach(struct missing *missing, struct detached *detached,
-                            struct buffer *dropped, uint64_t seq, struct payment *payment);
+bool missing_capture_detach(struct detached *detached, struct buffer *dropped,
+                            struct payment *payment);
+
+/*
+ * Forces a later capture of a rebuilt hold. Detaches a capture that its hold cannot take, because
+ * the hold has expired in the cluster, or is rebuilt without one of the capture's legs. False: an
+ * error was printed.
+ */
+bool missing_capture_adapt(struct missing *missing, struct detached *detached,
+                           struct buffer *dropped, uint64_t seq, bool is_rebuilt,
+                           struct payment *capture);
 
 /* The release that stands for the expiry of a recovered hold. Its id is derived from the hold's. */
 struct command missing_expiry(const struct uuid *hold);

@@ -50,6 +50,7 @@ struct requests {
     const struct payment *payment;
     const struct hold_recalled *hold; /* that the payment follows */
     struct buffer overdue;            /* ids of holds that the last requests release */
+    struct buffer rebuilt;            /* ids of the rebuilt holds that were written */
     struct buffer dropped;            /* for missing_amounts_fix */
     struct detached detached;
 };
@@ -190,7 +191,7 @@ static void hold_use(void *data, const struct decision *decision, const struct c
     struct command hold = *command;
     if (missing_hold_is_rebuilt(requests->hold)) {
         for (uint32_t i = 0; i < hold.payment.legs_count; i++) {
-            hold.payment.legs[i].amount = requests->hold->captured[i];
+            hold.payment.legs[i].amount = requests->payment->legs[i].amount;
         }
         /* Another payment may own its reference by now. */
         hold.payment.has_reference =
@@ -244,6 +245,23 @@ static void request_pin(struct requests *requests, const struct hold_recalled *h
     }
 }
 
+/* Notes a rebuilt hold. True if it was written with an earlier capture. */
+static bool rebuilt_note(struct requests *requests, const struct uuid *hold)
+{
+    const struct uuid *ids = (const void *)requests->rebuilt.data;
+    for (size_t i = requests->rebuilt.size / sizeof(*ids); i > 0; i--) {
+        if (uuid_equal(&ids[i - 1], hold)) {
+            return true;
+        }
+    }
+    write_bytes(&requests->rebuilt, hold, sizeof(*hold));
+    if (requests->rebuilt.failed) {
+        (void)fprintf(stderr, "payledgerd: not enough memory to track the holds\n");
+        requests->failed = true;
+    }
+    return false;
+}
+
 /* `is_known`: the cluster has the payment as its client sent it. */
 static void posted_use(struct requests *requests, uint64_t seq, const struct command *command,
                        bool is_known)
@@ -265,8 +283,11 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
         requests->failed = true;
         return;
     }
-    const enum comes_back way =
-        expired ? BACK_REFUSED : missing_hold(&hold, requests->common, payment);
+    enum comes_back way = expired ? BACK_REFUSED : missing_hold(&hold, requests->common, payment);
+    if (way == BACK_BEHIND_ITS_HOLD && missing_hold_is_rebuilt(&hold) &&
+        rebuilt_note(requests, &payment->original)) {
+        way = BACK_FORCED;
+    }
     if (way == BACK_REFUSED) {
         refused_print(requests, command);
     }
@@ -287,8 +308,9 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
     if (!is_known) {
         request_pin(requests, &hold, way, &again.payment);
     }
-    if (way == BACK_AS_ASKED && !missing_capture_detach(requests->missing, &requests->detached,
-                                                        &requests->dropped, seq, &again.payment)) {
+    if (payment->kind == KIND_CAPTURE && way != BACK_BEHIND_ITS_HOLD &&
+        !missing_capture_adapt(requests->missing, &requests->detached, &requests->dropped, seq,
+                               way == BACK_FORCED, &again.payment)) {
         requests->failed = true;
         return;
     }
@@ -531,6 +553,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     struct requests requests = {.missing = missing, .common = common};
     buffer_init(&requests.request, MESSAGE_BYTES_MAX);
     buffer_init(&requests.overdue, MISSING_TABLE_BYTES_MAX);
+    buffer_init(&requests.rebuilt, MISSING_TABLE_BYTES_MAX);
     buffer_init(&requests.dropped, MESSAGE_BYTES_MAX);
     detached_init(&requests.detached);
     /* Less than a message, for what is around it. */
@@ -563,6 +586,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     since_deinit(&requests.since);
     buffer_deinit(&requests.request);
     buffer_deinit(&requests.overdue);
+    buffer_deinit(&requests.rebuilt);
     buffer_deinit(&requests.dropped);
     detached_deinit(&requests.detached);
     buffer_deinit(&requests.together);
