@@ -7,9 +7,13 @@
 #include "node/policy/problems.h"
 #include "node/state/errand.h"
 
+#include <errno.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 static const char *const PART = "reload";
 
@@ -25,6 +29,10 @@ struct config_watch {
     struct config fresh;
     struct credentials found;
     char error[CREDENTIALS_ERROR_BYTES];
+    /* Faults that count only in a change, because other problems report them once in effect. */
+    bool is_verified;
+    char objection[CREDENTIALS_ERROR_BYTES];
+    const char *misplaced; /* what is wrong with the data directory or an address, or NULL */
 };
 
 void config_watch_open(struct node *node)
@@ -38,12 +46,49 @@ void config_watch_open(struct node *node)
     }
 }
 
+/* A name is not resolved, because that can take long. */
+static bool is_foreign_address(const char *host)
+{
+    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *found = NULL;
+    if (getaddrinfo(host, NULL, &hints, &found) != 0) {
+        return false;
+    }
+    const int fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const bool is_foreign =
+        fd >= 0 && bind(fd, found->ai_addr, found->ai_addrlen) != 0 && errno == EADDRNOTAVAIL;
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    freeaddrinfo(found);
+    return is_foreign;
+}
+
+static const char *misplaced_find(const struct config *config)
+{
+    const struct config_node *self = config_self(config);
+    char identity[PATH_BYTES_MAX + sizeof("/identity")];
+    (void)snprintf(identity, sizeof(identity), "%s/identity", config->data);
+    if (access(identity, F_OK) != 0) {
+        return "`data` names no data directory";
+    }
+    return is_foreign_address(self->peer_listen_host) ||
+                   is_foreign_address(self->client_listen_host)
+               ? "this machine lacks an address on which the node would listen"
+               : NULL;
+}
+
 static void files_read(struct node *node)
 {
     struct config_watch *watch = node->config_watch;
     watch->is_valid = config_load(&watch->fresh, node->config->path, node->id, watch->error,
                                   sizeof(watch->error)) == STATUS_OK &&
-                      credentials_check_quietly(&watch->fresh, &watch->found, watch->error);
+                      credentials_check_quietly(&watch->fresh, false, &watch->found, watch->error);
+    if (watch->is_valid) {
+        watch->is_verified =
+            credentials_check_quietly(&watch->fresh, true, &watch->found, watch->objection);
+        watch->misplaced = misplaced_find(&watch->fresh);
+    }
 }
 
 /* Unless the files are invalid, watch->error gets the keys that need a restart. */
@@ -58,15 +103,23 @@ static enum config_state state_find(const struct node *node, struct config_watch
                        "%s: the cluster name differs from that of the running node", now->path);
         return CONFIG_INVALID;
     }
-    config_pending(now, &watch->fresh, watch->error);
-    if (watch->error[0] != '\0') {
-        return CONFIG_NEEDS_RESTART;
-    }
     const struct consensus_trust trust = consensus_trust(node->consensus);
     const bool same_certificates = (uint64_t)watch->found.ends.own_s ==
                                        metric_get(&node->metrics, METRIC_CERTIFICATE_END_NODE) &&
                                    watch->found.cas == trust.cas &&
                                    watch->found.revoked == trust.revoked;
+    if (!same_certificates && !watch->is_verified) {
+        memcpy(watch->error, watch->objection, sizeof(watch->error));
+        return CONFIG_INVALID;
+    }
+    config_pending(now, &watch->fresh, watch->error);
+    if (watch->error[0] != '\0' && watch->misplaced != NULL) {
+        (void)snprintf(watch->error, sizeof(watch->error), "%s: %s", now->path, watch->misplaced);
+        return CONFIG_INVALID;
+    }
+    if (watch->error[0] != '\0') {
+        return CONFIG_NEEDS_RESTART;
+    }
     return watch->reload_failed || !same_certificates || !config_is_adopted(now, &watch->fresh)
                ? CONFIG_NEEDS_RELOAD
                : CONFIG_IN_EFFECT;

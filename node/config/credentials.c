@@ -108,10 +108,10 @@ static bool files_check(const struct config *config, bool strictly, struct tls_e
     return true;
 }
 
-bool credentials_check_quietly(const struct config *config, struct credentials *found,
-                               char error[CREDENTIALS_ERROR_BYTES])
+bool credentials_check_quietly(const struct config *config, bool strictly,
+                               struct credentials *found, char error[CREDENTIALS_ERROR_BYTES])
 {
-    return files_read(config, false, found, error);
+    return files_read(config, strictly, found, error);
 }
 
 bool credentials_check(const struct config *config, struct tls_ends *ends)

@@ -26,8 +26,8 @@ struct credentials {
     uint64_t cas, revoked;
 };
 
-/* As credentials_check, but it logs nothing: after a failure `error` says why. Any thread. */
-bool credentials_check_quietly(const struct config *config, struct credentials *found,
-                               char error[CREDENTIALS_ERROR_BYTES]);
+/* As the two checks above, but it logs nothing: after a failure `error` says why. Any thread. */
+bool credentials_check_quietly(const struct config *config, bool strictly,
+                               struct credentials *found, char error[CREDENTIALS_ERROR_BYTES]);
 
 #endif

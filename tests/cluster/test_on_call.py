@@ -7,6 +7,7 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 
 from api_keys import close, new_user, posted_code
 from backups import Backup, prepared, where
@@ -131,6 +132,28 @@ async def files_that_would_stop_the_next_start_are_an_error(run):
 
 
 @case(120)
+async def changes_that_parse_but_would_not_run_are_an_error(run):
+    clusters = data, address, foreign = [await run.started(nodes=1) for _ in range(3)]
+    data.write_config(data.config_text().replace('"data/', '"dta/'))
+    address.write_config(address.config_text().replace('peer = "127.0.0.1', 'peer = "192.0.2.1'))
+    other = pathlib.Path(foreign.dir, "other")
+
+    async def ends_later():  # a node knows its certificate by the second of its end
+        return time.time() > pathlib.Path(foreign.pki, "node1.pem").stat().st_mtime + 1
+    await wait_until("the next second", 5, ends_later)
+    foreign.tool("pki", "init", "--dir", str(other), "--nodes", "1")
+    for name in ("node1.pem", "node1.key"):
+        shutil.copy(other / name, foreign.pki)
+    for cluster, reason in zip(clusters, ("`data` names no", "lacks an address", "verification")):
+        await problem(cluster, 1, "config_invalid")
+
+        async def logged(cluster=cluster, reason=reason):
+            return re.search(f"the next start would fail: .*{reason}", cluster.log_text(1))
+        await wait_until(reason, 20, logged)
+        cluster.write_config()
+
+
+@case(120)
 async def leftover_unequal_and_unused_settings_are_notices(run):
     cluster = run.cluster(nodes=3)
     cluster.format()
@@ -206,6 +229,29 @@ async def status_shows_the_last_check_and_a_backup_on_the_same_disk(run):
     shutil.copy(f"{copy}/checked", backup.dir)  # as a check on another machine leaves it
     backup.add(1)
     await problem(cluster, 1, "backup_check_failed", False)
+
+
+@case(60)
+async def a_check_notices_that_the_newest_file_is_missing(run):
+    cluster, backup, _ = await backed_up(run)
+    assert "vanished" not in backup.check("--full").stderr
+    max(pathlib.Path(backup.dir).glob("*.ledger")).unlink()
+    done = backup.check("--full")
+    assert done.returncode == 0 and "has vanished" in done.stderr, done
+    await problem(cluster, 1, "backup_vanished")
+    assert "backup" not in cluster.post(1, "cluster.status")["result"]
+
+
+@case(60)
+async def only_a_fault_of_the_backup_counts_as_a_failed_check(run):
+    cluster, backup, _ = await backed_up(run)
+    pathlib.Path(backup.dir, "ledger.check").touch()
+    assert backup.check("--full").returncode == 74
+    assert not pathlib.Path(backup.dir, "checked").exists()
+    max(pathlib.Path(backup.dir).glob("*.ledger")).write_bytes(b"")
+    done = cluster.daemon("backup", "--config", cluster.config, "--node", "1", "--to", backup.dir)
+    assert done.returncode == 65, done
+    await problem(cluster, 1, "backup_check_failed")
 
 
 @case(60)

@@ -78,16 +78,21 @@ static uint64_t restorable_seq(struct backup_files *files)
     return backup_files_before(files, count);
 }
 
-void backup_watch_begin(struct backup_watch *watch, const char *data, struct backup_files *files)
+/* False if the record does not know the directory. */
+static bool watch_init(struct backup_watch *watch, const char *data, const char *path)
 {
     *watch = (struct backup_watch){.data = data, .begun_s = now_s()};
+    path_normalize(path, watch->place.path);
+    return place_load(watch);
+}
+
+static void files_compare(struct backup_watch *watch, struct backup_files *files, bool is_known)
+{
     struct backup_place *place = &watch->place;
-    path_normalize(files->path, place->path);
     struct stat directory = {0};
     (void)stat(files->path, &directory);
     const struct backup_state found = {directory.st_dev, directory.st_ino, restorable_seq(files)};
-    const bool is_known = place_load(watch);
-    place->is_apart = file_system_is_apart(files->path, data);
+    place->is_apart = file_system_is_apart(files->path, watch->data);
     if (!is_known) {
         place->last = found;
     } else if (backup_place_compare(place, &found, files->count > 0 || files->is_empty,
@@ -100,8 +105,13 @@ void backup_watch_begin(struct backup_watch *watch, const char *data, struct bac
             "payledgerd: warning: %s: a backup up to seq %llu has vanished from this directory, in "
             "whole or in part. "
             "Check that its volume is mounted. If the change was intended, delete %s/backups\n",
-            place->path, (unsigned long long)place->lost.seq, data);
+            place->path, (unsigned long long)place->lost.seq, watch->data);
     }
+}
+
+void backup_watch_begin(struct backup_watch *watch, const char *data, struct backup_files *files)
+{
+    files_compare(watch, files, watch_init(watch, data, files->path));
 }
 
 void backup_watch_unusable(const char *data, const char *to)
@@ -126,6 +136,25 @@ static bool source_read(int backup_fd, char data[PATH_BYTES_MAX])
                    is_read ? (const char *)bytes.data : "");
     buffer_deinit(&bytes);
     return is_read;
+}
+
+void backup_watch_check_begin(const char *from)
+{
+    char data[PATH_BYTES_MAX];
+    struct backup_watch watch;
+    const int fd = open(from, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        return;
+    }
+    /* The record is read before the files, because a run may extend both in between. */
+    if (source_read(fd, data) && watch_init(&watch, data, from)) {
+        struct backup_files files;
+        if (backup_files_open(&files, from) == EXIT_DONE) {
+            files_compare(&watch, &files, true);
+        }
+        backup_files_close(&files);
+    }
+    (void)close(fd);
 }
 
 static struct backup_check checked_read(int backup_fd)

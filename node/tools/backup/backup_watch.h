@@ -25,6 +25,10 @@ void backup_watch_unusable(const char *data, const char *to);
 void backup_watch_end(struct backup_watch *watch, uint64_t seq, bool is_complete,
                       int64_t ledger_ns);
 
+/* Compares the backup with the record as a run does, if its node is on this machine. Files that
+ * are missing from the end leave a shorter backup, which passes its check. */
+void backup_watch_check_begin(const char *from);
+
 /* Records the result of a check in the backup, and in the record of the node that wrote the backup
  * if that node is on this machine. Otherwise the next run carries the result there. */
 void backup_watch_checked(const char *from, enum exit_status status, bool is_full);

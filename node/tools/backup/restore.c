@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -382,12 +383,15 @@ enum exit_status restore_survivor(const struct config *config, const char *from)
 static void check_rebuild(struct restore *restore, const char *path, char *error, size_t error_size)
 {
     char file[PATH_BYTES_MAX + 32];
+    char lock[PATH_BYTES_MAX + 32];
     struct position end;
     struct statvfs disk;
     (void)snprintf(file, sizeof(file), "%s/data.mdb", path);
     restore->map_bytes =
         (CHECK_MAP_TIMES * backup_files_size(&restore->files) >> 20 << 20) + CHECK_MAP_SPARE_BYTES;
+    (void)snprintf(lock, sizeof(lock), "%s/lock.mdb", path);
     (void)unlink(file); /* of a check that was killed */
+    (void)unlink(lock);
     for (bool again = true; again; restore->map_bytes *= 2) {
         restore->is_full = false;
         (void)ledger_fill(restore, path, &end, error, error_size);
@@ -397,8 +401,10 @@ static void check_rebuild(struct restore *restore, const char *path, char *error
     }
 }
 
-static void check_full(struct restore *restore, const char *from, char *error, size_t error_size)
+/* False if it could not begin, which says nothing about the backup. */
+static bool check_full(struct restore *restore, const char *from, char *error, size_t error_size)
 {
+    struct stat owner;
     char path[PATH_BYTES_MAX + sizeof("/ledger.check")];
     (void)snprintf(path, sizeof(path), "%s/ledger.check", from);
     const int fd = directory_make(path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
@@ -406,7 +412,11 @@ static void check_full(struct restore *restore, const char *from, char *error, s
         restore->status = EXIT_DISK;
         (void)snprintf(error, error_size, "%s: %s. --full needs a writable backup directory", path,
                        strerror(errno));
-        return;
+        return false;
+    }
+    /* What an interrupted check of root leaves must not stop the owner's next one. */
+    if (geteuid() == 0 && stat(from, &owner) == 0) {
+        (void)!lchown(path, owner.st_uid, owner.st_gid);
     }
     if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
         restore->status = EXIT_AGAIN;
@@ -416,9 +426,10 @@ static void check_full(struct restore *restore, const char *from, char *error, s
         directory_remove_ledger(path);
     }
     (void)close(fd);
+    return true;
 }
 
-static enum exit_status files_check(const char *from, bool full)
+static enum exit_status files_check(const char *from, bool full, bool *has_run)
 {
     struct restore restore = {.until = {UINT64_MAX, INT64_MAX}};
     char error[BACKUP_ERROR_BYTES] = "";
@@ -426,7 +437,7 @@ static enum exit_status files_check(const char *from, bool full)
         return restore_end(&restore, restore.files.error);
     }
     if (full && !restore.files.is_empty) {
-        check_full(&restore, from, error, sizeof(error));
+        *has_run = check_full(&restore, from, error, sizeof(error));
     } else {
         restore.status = pieces_take(&restore);
         (void)snprintf(error, sizeof(error), "%s", restore.files.error);
@@ -439,7 +450,11 @@ static enum exit_status files_check(const char *from, bool full)
 
 enum exit_status restore_check(const char *from, bool full)
 {
-    const enum exit_status status = files_check(from, full);
-    backup_watch_checked(from, status, full);
+    backup_watch_check_begin(from);
+    bool has_run = true;
+    const enum exit_status status = files_check(from, full, &has_run);
+    if (has_run) {
+        backup_watch_checked(from, status, full);
+    }
     return status;
 }
