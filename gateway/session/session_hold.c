@@ -9,7 +9,9 @@
 #include "base/limits.h"
 
 enum {
-    REST_MS = 50,   /* less than the leader needs for a full queue of large requests */
+    REST_MS = 50,          /* less than the leader needs for a full queue of large requests */
+    REST_CONNECTIONS = 16, /* each so many of a user's connections add as much again */
+    REST_MS_MAX = 250,
     REST_UNITS = 64 /* of input: a smaller message is read during a rest too */
 };
 
@@ -30,10 +32,12 @@ static void on_rest_end(uv_timer_t *timer)
 void session_rest(struct session *session)
 {
     struct gateway_worker *worker = session->worker;
-    (session->delegate != NULL ? session->delegate : session->party)->rests_until_ms =
-        worker->now_ms + REST_MS;
+    struct worker_party *party = session->delegate != NULL ? session->delegate : session->party;
+    const uint32_t wanted_ms = REST_MS * (1 + party->sessions_count / REST_CONNECTIONS);
+    const uint32_t rest_ms = wanted_ms < REST_MS_MAX ? wanted_ms : REST_MS_MAX;
+    party->rests_until_ms = worker->now_ms + rest_ms;
     if (!uv_is_active((uv_handle_t *)&worker->rest)) {
-        const int result = uv_timer_start(&worker->rest, on_rest_end, REST_MS, 0);
+        const int result = uv_timer_start(&worker->rest, on_rest_end, rest_ms, 0);
         assert(result == 0);
     }
 }

@@ -35,3 +35,9 @@ struct list *fair_queue_first(struct fair_queue *queue)
     }
     return queue->rounds[queue->round % FAIR_ROUNDS].next;
 }
+
+struct list *fair_queue_round(struct fair_queue *queue, uint32_t ahead)
+{
+    assert(ahead < FAIR_ROUNDS);
+    return &queue->rounds[(queue->round + ahead) % FAIR_ROUNDS];
+}

@@ -20,5 +20,7 @@ void fair_queue_init(struct fair_queue *queue);
 void fair_queue_push(struct fair_queue *queue, struct list *item, uint16_t slot, uint32_t cost);
 /* The item whose turn it is, which stays in the queue. NULL: the queue is empty. */
 struct list *fair_queue_first(struct fair_queue *queue);
+/* The items of the round that is being served, or of the one that many after it. */
+struct list *fair_queue_round(struct fair_queue *queue, uint32_t ahead);
 
 #endif

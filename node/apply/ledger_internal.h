@@ -66,7 +66,8 @@ struct ledger_thread {
     struct list held;
     struct fair_queue writes;
     uint64_t contended_until_ns; /* shortly after the last small, crowded write */
-    struct fair_queue reads;     /* those that were readable */
+    uint64_t large_due; /* `entries_made` at which a large write waits no more; 0: none waits */
+    struct fair_queue reads; /* those that were readable */
 };
 
 /* An operating error of the ledger: the node stops, or fetches the state where its file is damaged.

@@ -85,8 +85,8 @@ static void work_apply(struct ledger_thread *thread, const struct work *work, st
 static void work_epoch_end(struct ledger_thread *thread, struct list *answered)
 {
     ledger_epoch_end(thread->options.ledger, answered);
-    ledger_writes_feed(thread, UINT64_MAX, answered); /* it rejects them now */
     thread->in_epoch = false;
+    ledger_writes_feed(thread, UINT64_MAX, answered); /* it rejects them now */
     thread->pipeline.in_flight = 0;
     thread->in_flight_bytes = 0;
     atomic_store(&thread->leading, false);

@@ -8,6 +8,8 @@
 
 /* A write waits for every entry before its own, so entries stay small while a client gives way. */
 enum { FAIR_CONTENDED_COST = 2 * FAIR_ROUND_COST, FAIR_CONTENDED_MS = 250 };
+/* A larger request cannot be divided. It then runs alone, or after so many entries of others. */
+enum { FAIR_LARGE_WAIT_ENTRIES = 8 };
 
 bool ledger_job_is_crowded(const struct job *job)
 {
@@ -34,6 +36,50 @@ static void write_submit(struct ledger_thread *thread, struct job *job, struct l
     ledger_submit(thread->options.ledger, &job->request, answered);
 }
 
+static bool job_gives_way(const struct ledger_thread *thread, const struct job *job)
+{
+    return job->cost > FAIR_CONTENDED_COST && thread->now_ns < thread->contended_until_ns &&
+           thread->in_epoch;
+}
+
+/* The first small write of this round or the next that no large one of its client precedes. */
+static struct job *small_job_find(struct ledger_thread *thread)
+{
+    bool is_behind[SHARE_SLOTS] = {false};
+    for (uint32_t ahead = 0; ahead < 2; ahead++) {
+        LIST_FOREACH(node, fair_queue_round(&thread->writes, ahead))
+        {
+            struct job *job = CONTAINER_OF(node, struct job, queued.node);
+            is_behind[job->claim.share.slot] |= job->cost > FAIR_CONTENDED_COST;
+            if (!is_behind[job->claim.share.slot]) {
+                return job;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* NULL: a large request waits for the entries before it. */
+static struct job *job_next(struct ledger_thread *thread)
+{
+    struct list *first = fair_queue_first(&thread->writes);
+    assert(first != NULL);
+    struct job *job = CONTAINER_OF(first, struct job, queued.node);
+    if (job_gives_way(thread, job)) {
+        struct job *small = small_job_find(thread);
+        if (thread->large_due == 0) {
+            thread->large_due = thread->entries_made + FAIR_LARGE_WAIT_ENTRIES;
+        }
+        const bool is_busy =
+            thread->pipeline.in_flight > 0 || ledger_backlog(thread->options.ledger).commands > 0;
+        if (small != NULL || (is_busy && thread->entries_made < thread->large_due)) {
+            return small;
+        }
+    }
+    thread->large_due = 0;
+    return job;
+}
+
 void ledger_write_take(struct ledger_thread *thread, struct job *job, struct list *answered)
 {
     if (job->kind == JOB_BARRIER && ledger_barrier_pass(thread, job)) {
@@ -46,7 +92,7 @@ void ledger_write_take(struct ledger_thread *thread, struct job *job, struct lis
     }
     /* A barrier may overtake held writes, because none of them has been acknowledged. */
     if (job->kind == JOB_BARRIER ||
-        (list_empty(&thread->held) &&
+        (list_empty(&thread->held) && !job_gives_way(thread, job) &&
          ledger_backlog(thread->options.ledger).cost < ledger_writes_ordered_cost(thread))) {
         write_submit(thread, job, answered);
         return;
@@ -58,9 +104,10 @@ void ledger_write_take(struct ledger_thread *thread, struct job *job, struct lis
 void ledger_writes_feed(struct ledger_thread *thread, uint64_t cost, struct list *answered)
 {
     while (!list_empty(&thread->held) && ledger_backlog(thread->options.ledger).cost < cost) {
-        struct list *first = fair_queue_first(&thread->writes);
-        assert(first != NULL);
-        struct job *job = CONTAINER_OF(first, struct job, queued.node);
+        struct job *job = job_next(thread);
+        if (job == NULL) {
+            return;
+        }
         list_remove(&job->queued.node);
         list_remove(&job->node);
         write_submit(thread, job, answered);

@@ -81,6 +81,43 @@ static void another_client_is_admitted_and_overtakes(void **state)
     finish(rig);
 }
 
+/* Time passes first, because a small entry waits a moment for more commands. */
+static void gathered_entry_apply(struct node_rig *rig, uint64_t index)
+{
+    for (uint32_t i = 0; i < 2; i++) {
+        rig->now_ns += 3 * UINT64_C(1000000);
+        node_rig_step(rig);
+    }
+    oldest_entry_apply(rig, index);
+}
+
+static void large_batches_run_alone_beside_a_minor_client(void **state)
+{
+    struct node_rig *rig = *state;
+    const struct pipeline *pipeline = &rig->node.ledger_thread->pipeline;
+    const struct client_share minor = {.slot = OTHER};
+    uint64_t index = 1;
+    calls_count = 0;
+    node_rig_lead(rig);
+    while (offer(rig, (struct client_share){.slot = FLOODER}, 2 * BATCH) != NULL) {
+    }
+    const struct call *other = offer(rig, minor, 1);
+    while (other->code != CODE_OK) {
+        gathered_entry_apply(rig, index++);
+    }
+    for (uint32_t i = 0; i < 2; i++) {
+        assert_int_equal(pipeline->in_flight, 1);
+        other = offer(rig, minor, 1);
+        gathered_entry_apply(rig, index++);
+        gathered_entry_apply(rig, index++);
+        assert_int_equal(other->code, CODE_OK);
+    }
+    rig->now_ns += UINT64_C(1000000000); /* the minor client is gone */
+    node_rig_step(rig);
+    assert_int_equal(pipeline->in_flight, 2);
+    finish(rig);
+}
+
 static void the_reserve_is_bounded_and_keeps_room_for_an_administrator(void **state)
 {
     struct node_rig *rig = *state;
@@ -171,6 +208,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(another_client_is_admitted_and_overtakes, node_rig_set_up,
                                         node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(large_batches_run_alone_beside_a_minor_client,
+                                        node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(the_reserve_is_bounded_and_keeps_room_for_an_administrator,
                                         node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(a_follower_names_the_client_to_the_leader, node_rig_set_up,
