@@ -335,7 +335,10 @@ enum status store_write_commit(struct store *store, const struct position *posit
     uint8_t row[POSITION_ROW_BYTES];
     position_row_write(row, position);
     const struct text value = {.data = (const char *)row, .size = sizeof(row)};
-    status = store_cache_write(txn);
+    status = parties_finish(txn);
+    if (status == STATUS_OK) {
+        status = store_cache_write(txn);
+    }
     if (status == STATUS_OK) {
         status = keys_finish(txn);
     }
@@ -369,7 +372,7 @@ void store_write_abort(struct store *store)
         store->write.txn = NULL;
     }
     memset(store->rows_put, 0, sizeof(store->rows_put));
-    store->due_unindexed.size = 0;
+    store->unindexed_count = 0;
     keys_forget(store);
     store_cache_clear(store);
     store_news_clear(store);

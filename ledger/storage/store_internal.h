@@ -41,6 +41,8 @@ struct store_damage {
     char text[STORE_DAMAGE_BYTES];
 };
 
+enum { DUE_UNINDEXED_MAX = 1024 }; /* each end of a hold searches them */
+
 struct store {
     MDB_env *env;
     MDB_dbi tables[STORE_TABLE_COUNT];
@@ -51,8 +53,9 @@ struct store {
     uint32_t slots_wanted; /* of `accounts`; 0: as the change log has them */
     bool changes_cached;   /* `accounts` has every current row of the change log */
     struct key_index keys[KEY_INDEXES];
-    /* A row of table `due` whose record is still to be written; size 0: none. */
-    struct row_key due_unindexed;
+    /* Keys of table `due` that have no rows in `account_due` yet. */
+    char unindexed[DUE_UNINDEXED_MAX][DUE_KEY_BYTES];
+    uint32_t unindexed_count;
     struct user users[USERS_DECODED_MAX]; /* likewise, by their numbers' rest; number 0: none */
     uint64_t rows_put[STORE_TABLE_COUNT]; /* by the write transaction */
     /* What it has of users and keys, for other threads (store_news.c). */
@@ -140,7 +143,9 @@ enum status MUST_CHECK store_last(struct store_txn *txn, enum table table, struc
 
 /* ---- store_parties.c ----------------------------------------------------------------------- */
 
-/* Keep table `account_due` in step with a row that was just put or deleted in any table. */
+/* Brings table `account_due` up to date, for a commit. */
+enum status MUST_CHECK parties_finish(struct store_txn *txn);
+/* Keep the indexes by account in step with a row that was just put or deleted in any table. */
 enum status MUST_CHECK parties_row_put(struct store_txn *txn, enum table table, struct text key);
 enum status MUST_CHECK parties_row_deleted(struct store_txn *txn, enum table table,
                                            struct text key);

@@ -156,27 +156,50 @@ static enum status due_index(struct store_txn *txn, struct text due, bool put)
     return status;
 }
 
-/* A command writes its row of `due` before its record, which has the accounts. */
+enum status parties_finish(struct store_txn *txn)
+{
+    struct store *store = txn->store;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < store->unindexed_count && status == STATUS_OK; i++) {
+        status = due_index(txn, (struct text){store->unindexed[i], DUE_KEY_BYTES}, true);
+        status = status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    store->unindexed_count = 0;
+    return status;
+}
+
+/*
+ * A row of `due` is indexed later, for two reasons. Its command has not yet written the record,
+ * which has the accounts. And many holds end so soon that they need never be indexed.
+ */
 enum status parties_row_put(struct store_txn *txn, enum table table, struct text key)
 {
-    struct row_key *unindexed = &txn->store->due_unindexed;
+    struct store *store = txn->store;
     enum status status = STATUS_OK;
     if (table == TABLE_DUE) {
-        status = due_index(txn, key, true);
-        if (status == STATUS_NOT_FOUND) {
-            row_key_set(unindexed, key);
-        }
-    } else if (table == TABLE_PAYMENTS && unindexed->size > 0) {
-        status = due_index(txn, row_key_text(unindexed), true);
-        unindexed->size = 0;
+        assert(key.size == DUE_KEY_BYTES);
+        status = store->unindexed_count == DUE_UNINDEXED_MAX ? parties_finish(txn) : STATUS_OK;
+        memcpy(store->unindexed[store->unindexed_count++], key.data, DUE_KEY_BYTES);
     } else if (table == TABLE_ACCOUNT_EVENTS && account_event_is_of_user(key)) {
         status = user_events_count_one(txn);
     }
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    return status;
 }
 
 enum status parties_row_deleted(struct store_txn *txn, enum table table, struct text key)
 {
-    const enum status status = table == TABLE_DUE ? due_index(txn, key, false) : STATUS_OK;
+    struct store *store = txn->store;
+    if (table != TABLE_DUE) {
+        return STATUS_OK;
+    }
+    assert(key.size == DUE_KEY_BYTES);
+    for (uint32_t i = store->unindexed_count; i > 0; i--) {
+        if (memcmp(store->unindexed[i - 1], key.data, DUE_KEY_BYTES) == 0) {
+            memmove(store->unindexed[i - 1], store->unindexed[--store->unindexed_count],
+                    DUE_KEY_BYTES);
+            return STATUS_OK;
+        }
+    }
+    const enum status status = due_index(txn, key, false);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
