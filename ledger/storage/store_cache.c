@@ -68,6 +68,8 @@ void store_cache_clear(struct store *store)
     cache_clear(&store->currencies);
     store->changes_cached = false;
     memset(store->users, 0, sizeof(store->users));
+    free(store->credits);
+    store->credits = NULL;
 }
 
 static struct text row_of(const struct held_account *held)

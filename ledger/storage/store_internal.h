@@ -43,6 +43,14 @@ struct store_damage {
 
 enum { DUE_UNINDEXED_MAX = 1024 }; /* each end of a hold searches them */
 
+/* A copy of a row of table `credits`, which every payment with use_expiring reads. */
+enum { CREDITS_COPIES = 32768, CREDITS_COPY_BYTES = 183 };
+struct credits_copy {
+    uint64_t main; /* 0: the slot is free */
+    uint8_t size;
+    char row[CREDITS_COPY_BYTES];
+};
+
 struct store {
     MDB_env *env;
     MDB_dbi tables[STORE_TABLE_COUNT];
@@ -57,6 +65,7 @@ struct store {
     char unindexed[DUE_UNINDEXED_MAX][DUE_KEY_BYTES];
     uint32_t unindexed_count;
     struct user users[USERS_DECODED_MAX]; /* likewise, by their numbers' rest; number 0: none */
+    struct credits_copy *credits; /* NULL, or CREDITS_COPIES slots for the write transaction */
     uint64_t rows_put[STORE_TABLE_COUNT]; /* by the write transaction */
     /* What it has of users and keys, for other threads (store_news.c). */
     pthread_mutex_t news_lock;

@@ -7,6 +7,9 @@
 #include "base/check.h"
 #include "base/mutant.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 static struct store_txn *txn_of(struct view *view)
 {
     return CONTAINER_OF(view, struct store_view, view)->txn;
@@ -60,12 +63,36 @@ static enum status user_get(struct store_txn *txn, uint64_t number, struct user 
 }
 
 /* Accounts and currencies come from memory where they are there (store_cache.c). */
+/* Without memory, or for a long row, there is no copy. */
+static enum status credits_get(struct store_txn *txn, uint64_t main, struct text *row)
+{
+    struct store *store = txn->store;
+    const bool is_write = txn == &store->write;
+    if (is_write && store->credits == NULL) {
+        store->credits = calloc(CREDITS_COPIES, sizeof(*store->credits));
+    }
+    struct credits_copy *copy =
+        is_write && store->credits != NULL ? &store->credits[main % CREDITS_COPIES] : NULL;
+    if (copy != NULL && copy->main == main && main != 0) {
+        *row = (struct text){.data = copy->row, .size = copy->size};
+        return STATUS_OK;
+    }
+    const enum status status = row_get(txn, TABLE_CREDITS, key_of_number(&main), row);
+    if (status == STATUS_OK && copy != NULL && row->size <= sizeof(copy->row)) {
+        copy->main = main;
+        copy->size = (uint8_t)row->size;
+        memcpy(copy->row, row->data, row->size);
+    }
+    return status;
+}
+
 enum status store_value(struct store_txn *txn, enum table table, struct text key, void *value)
 {
     const uint64_t number = key.size == sizeof(number) ? get_u64((const uint8_t *)key.data) : 0;
     return table == TABLE_ACCOUNTS         ? store_account(txn, number, value)
            : table == TABLE_ACCOUNT_IDS    ? store_account_number(txn, key, value)
            : table == TABLE_USERS          ? user_get(txn, number, value)
+           : table == TABLE_CREDITS        ? credits_get(txn, number, value)
            : table == TABLE_CURRENCIES     ? store_currency(txn, (uint32_t)number, value)
            : table == TABLE_CURRENCY_CODES ? store_currency_number(txn, key, value)
                                            : row_get(txn, table, key, value);
@@ -102,6 +129,9 @@ static enum status row_put(struct store_txn *txn, enum table table, struct text 
     }
     if (table == TABLE_USERS) {
         txn->store->users[get_u64((const uint8_t *)key.data) % USERS_DECODED_MAX].number = 0;
+    }
+    if (table == TABLE_CREDITS && txn->store->credits != NULL) {
+        txn->store->credits[get_u64((const uint8_t *)key.data) % CREDITS_COPIES].main = 0;
     }
     const bool at_end = is_new || (kind->once && kind->key == KEY_DENSE);
     const unsigned flags = at_end ? MDB_APPEND : kind->once ? MDB_NOOVERWRITE : 0;
