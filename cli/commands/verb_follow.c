@@ -11,6 +11,7 @@
 #include "cli/console/list.h"
 #include "cli/console/point.h"
 #include "cli/rpc/identifier.h"
+#include "ledger/model/level.h"
 
 #include <string.h>
 
@@ -49,6 +50,27 @@ static bool is_divisible(const struct console *console, const struct value *orig
     return strcmp(kind_of(console), "raise") == 0
                ? member_boolean(original, "use_expiring")
                : legs_share(legs, "debit") || legs_share(legs, "credit");
+}
+
+/*
+ * A ledger below level 5 would record a total over several sources as refused. Level 1 does not
+ * count, because status still shows it for a moment after a new ledger's first record.
+ */
+static enum client_exit sources_check(struct console *console, const struct follow *follow)
+{
+    struct reply reply = {.result = NULL};
+    enum call_end sent = CALL_DONE;
+    struct json_writer writer = console_params(console);
+    json_object_close(&writer);
+    const enum client_exit end = console_send(console, "cluster.status", &sent, &reply);
+    const int64_t level = reply.result != NULL ? member_integer(reply.result, "level") : 0;
+    if (end != CLIENT_DONE || level <= LEVEL_OLDEST || level >= LEVEL_CARDS) {
+        return end;
+    }
+    return console_usage(console,
+                         "AMOUNT '%.80s': the payment has several sources, and one amount for them "
+                         "needs feature level 5: pass `amounts` to payment.create",
+                         follow->money.text);
 }
 
 /* A hold stands for its capture only while it has just one. */
@@ -102,6 +124,12 @@ static enum client_exit original_look(struct console *console, struct follow *fo
         if (follow->has_money && !text_equal(currency, follow->money.currency)) {
             return console_usage(console, "AMOUNT '%.80s': the payment is in %.*s",
                                  follow->money.text, (int)currency.size, currency.data);
+        }
+    }
+    if (follow->has_money && !legs_share(legs, "debit")) {
+        const enum client_exit checked = sources_check(console, follow);
+        if (checked != CLIENT_DONE) {
+            return checked;
         }
     }
     if (captured) {

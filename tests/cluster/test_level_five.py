@@ -2,6 +2,7 @@
 from cards import FEBRUARY, credit_params, hold, opened, rule, state, user
 from client import leg, legs_payment, payment
 from dev_node import CREATE, follow, temporary
+from exit_statuses import USAGE
 from harness import case
 from releases import FIFTH
 from restricted_users import key_of
@@ -47,6 +48,8 @@ async def nobody_takes_more_after_the_raise(run):
         for method, params in (*new_requests(first),
                                (CREATE, payment("ann", "shop", 1, use_expiring=True))):
             await node.client.refused(method, params, "not_supported_yet")
+        done = node.tool("refund-amount", split["id"], "0.05 EUR", status=USAGE)
+        assert "needs feature level 5" in done.stderr, done
         assert (await node.call("ledger.info"))["seq"] == seq
         await node.client.refused(CREATE, follow("refund", split, amount="5"), "original_differs")
 
