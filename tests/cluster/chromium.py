@@ -125,15 +125,25 @@ async def page(cluster, number=1, address=""):
             await evaluate.key("Enter", 13)
 
         async def click(selector):
-            """Clicks with the mouse, as soon as the element exists and is enabled."""
-            x, y = await until(f"""((one) => {{
-                one?.scrollIntoView({{ block: 'center' }})
-                const box = one?.getBoundingClientRect()
-                return box?.width && !one.disabled && [box.x + 5, box.y + 5]
-            }})(document.querySelector({json.dumps(selector)}))""")
-            for kind in ("mousePressed", "mouseReleased"):
-                await evaluate.command("Input.dispatchMouseEvent", {
-                    "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1})
+            """Clicks with the mouse, as soon as the element exists and is enabled. The page may
+            move in between, so a click that hits something else is dropped and repeated."""
+            async def hit():
+                x, y = await until(f"""((one) => {{
+                    one?.scrollIntoView({{ block: 'center' }})
+                    const box = one?.getBoundingClientRect()
+                    return box?.width && !one.disabled && [box.x + 5, box.y + 5]
+                }})(document.querySelector({json.dumps(selector)}))""")
+                await evaluate(f"""window.missed = true
+                    removeEventListener('click', window.aim, true)
+                    addEventListener('click', window.aim = (event) => {{
+                        window.missed = !event.target.closest({json.dumps(selector)})
+                        if (window.missed) event.preventDefault(), event.stopPropagation()
+                    }}, {{ capture: true, once: true }})""")
+                for kind in ("mousePressed", "mouseReleased"):
+                    await evaluate.command("Input.dispatchMouseEvent", {
+                        "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1})
+                return not await evaluate("window.missed")
+            await wait_until(f"a click on {selector}", 20, hit)
 
         async def download(name):
             """Presses "Download CSV", and returns the text of the file with this name."""
