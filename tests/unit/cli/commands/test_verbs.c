@@ -97,10 +97,10 @@ static void test_pay_knows_all_fields_of_a_payment(void **state)
 {
     (void)state;
     /* What follows another payment has a verb of its own. Conditions are --if-*. */
-    static const char *const words[] = {"debit",   "credit",     "amount",      "currency",
-                                        "legs",    "refund",     "amounts",     "hold_seconds",
-                                        "capture", "release",    "force",       "keep",
-                                        "raise",   "conditions", "all_captures"};
+    static const char *const words[] = {"debit",   "credit",     "amount",       "currency",
+                                        "legs",    "refund",     "amounts",      "hold_seconds",
+                                        "capture", "release",    "force",        "keep",
+                                        "raise",   "conditions", "all_captures", "lower"};
     const struct command_row *row = command_row(COMMAND_PAYMENT);
     struct command_verb made;
     int used = 0;
