@@ -144,9 +144,6 @@ static u128 amount_freed(const struct payment *payment, const u128 held[LEGS_MAX
 void restore_limits(struct view *view, const struct payment *payment, const u128 held[LEGS_MAX],
                     struct decision *decision)
 {
-    u128 lowered[LEGS_MAX];
-    struct restoring restoring = {
-        .view = view, .decision = decision, .legs_count = payment->legs_count, .lowered = lowered};
     uint64_t hold_seq = 0;
     assert(payment_ends_hold(payment) || payment->kind == KIND_LOWER);
     if (!payment->force) {
@@ -157,6 +154,9 @@ void restore_limits(struct view *view, const struct payment *payment, const u128
         return;
     }
     struct followed followed;
+    u128 lowered[LEGS_MAX] = {0};
+    struct restoring restoring = {
+        .view = view, .decision = decision, .legs_count = payment->legs_count, .lowered = lowered};
     u128 of_raises[LEGS_MAX] = {0};
     u128 of_hold[LEGS_MAX] = {0};
     state_followed(view, hold_seq, payment->legs_count, &followed);
@@ -164,7 +164,6 @@ void restore_limits(struct view *view, const struct payment *payment, const u128
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         of_hold[i] = amount_freed(payment, held, i);
         of_raises[i] = take(&of_hold[i], followed.raised[i] - followed.lowered_raises[i]);
-        lowered[i] = 0;
     }
     if (!is_nothing(of_hold, payment->legs_count)) {
         (void)record_restore(&restoring, hold_seq, of_hold);
