@@ -58,7 +58,7 @@ async def pause(box):
     child = subprocess.Popen(["sleep", "60"])
     try:
         os.kill(child.pid, 19)
-        time.sleep(0.05)
+        os.waitid(os.P_PID, child.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
         with open(f"/proc/{child.pid}/stat", encoding="utf-8") as file:
             expect(") T " in file.read(), "the process is not in state T")
     finally:
