@@ -6,9 +6,10 @@ import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodStat
   timeSwitch, zoned, zoneOf, zoneSelect } from './calendar.js'
 import { chart } from './chart.js'
 import { downloadBar, statementCsv } from './csv.js'
-import { badge, facts, heading, link, make, metadata, paged, part, update } from './dom.js'
-import { decimal, grouped, moment, money } from './format.js'
+import { badge, facts, folded, heading, link, make, metadata, paged, part, update } from './dom.js'
+import { decimal, grouped, limitText, moment, money } from './format.js'
 import { holds, onlyExtends, paymentName, pending, refusals, statusOf } from './payments.js'
+import { prefixSums } from './sums.js'
 /** @import { Account, AccountUpdate, Child, Payment, Route } from './types.js' */
 /** @typedef {{ id: string, from?: string, to?: string }} Period */
 
@@ -32,11 +33,18 @@ export const accounts = (signal, prefix, params = {}) => !ACCOUNT_PREFIX.test(pr
     rows: (page) => page.accounts.map((one) => [link('account', one.id), badge(one.state ?? ''),
       money(one.held, one), available(one), money(one.posted, one)]) })
 
+/** @param {AbortSignal} signal @param {string} prefix */
+export const accountsWithSums = (signal, prefix) => make('div', '',
+  prefix && ACCOUNT_PREFIX.test(prefix) && prefixSums(prefix, signal), accounts(signal, prefix))
+
 /** @param {Route} route */
 export async function accountsView({ query, signal }) {
   const input = make('input', { type: 'search', value: query.get('prefix') ?? '', id: 'prefix',
     placeholder: 'customer:', spellcheck: false, autocapitalize: 'none' })
-  const list = make('div', '', accounts(signal, input.value))
+  let typed = new AbortController() // ends the sums of the previous prefix
+  const listOf = (/** @type {string} */ prefix) =>
+    accountsWithSums(AbortSignal.any([signal, typed.signal]), prefix)
+  const list = make('div', '', listOf(input.value))
   let timer = 0
   input.oninput = () => {
     clearTimeout(timer)
@@ -44,7 +52,9 @@ export async function accountsView({ query, signal }) {
       const prefix = input.value.trim()
       if (signal.aborted || prefix.includes('plk1_')) return
       history.replaceState(null, '', `#accounts?${new URLSearchParams({ prefix })}`)
-      list.replaceChildren(accounts(signal, prefix))
+      typed.abort()
+      typed = new AbortController()
+      list.replaceChildren(listOf(prefix))
     }, TYPING_MS)
   }
   return [heading('Accounts', make('label', '', 'Id starts with', input)), list]
@@ -171,11 +181,11 @@ function frozenNote(account, zone, signal) {
 /** The rules that apply to the account. @param {Account} account @param {string} zone
  * @param {AbortSignal} signal */
 const limitsOf = (account, zone, signal) => paged('rule.list', { account: account.id }, signal, {
-  heads: `Rule|Payments to|Above the limit|>Limit|=Remaining|>Resets (${zone})`,
+  heads: `Rule|Payments to|Above the limit|>Limit|=Left|>Resets (${zone})`,
   empty: 'No rule limits this account.',
   rows: ({ rules }) => rules.map((rule) => [rule.id, rule.credit === '*' ? 'anyone' : rule.credit,
     rule.approvers ? 'needs approval' : 'refused',
-    `${money(rule.max, account)} ${rule.per === 'total' ? 'in total' : `per ${rule.per}`}`,
+    limitText({ ...rule, scale: account.scale }),
     money(rule.available, account), rule.resets_at && moment(zoned(rule.resets_at, zone))]) })
 
 /** The expiring accounts of a main account. @param {Account} account @param {string} zone
@@ -234,10 +244,12 @@ export async function accountView(route) {
     account.tier && badge(`tier ${account.tier}`, 'tier'), await freezeButton(account, signal)),
     account.state === 'frozen' && frozenNote(account, zone, signal),
     facts('figures', { Balance: money(account.posted, account), Held: money(account.held, account),
-      Available: available(account), 'Expiring credit': money(account.expiring, account),
+      [/^[1-9]/.test(account.overdraft ?? '') ? 'Available with overdraft' : 'Available']:
+        available(account), 'Expiring credit': money(account.expiring, account),
       [`Next expiry (${zone})`]: account.next_expiry && moment(zoned(account.next_expiry, zone)) }),
     expiryNote(account, zone),
-    periodForm(query, address), (from || to || tab === 'statement') && zoneWarning(zone),
+    folded(`Period: ${from || to ? `${from || 'start'} to ${to || 'now'}` : 'all time'}`,
+      periodForm(query, address)), (from || to || tab === 'statement') && zoneWarning(zone),
     (from || to) && byEffective(query) && tab !== 'statement'
       && make('p', 'soft', 'This tab selects by ledger time. The statement uses effective time.'),
     !(tab === 'statement' && byEffective(query)) && drawn.chart,

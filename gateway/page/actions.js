@@ -1,4 +1,4 @@
-// What the console can change: approvals, and whether an account is frozen. Each action needs a
+// How the console changes something, and the actions that approve and freeze. Each action needs a
 // confirmation by the person at the browser. No address triggers one, and a frame offers none.
 import { codeOf, read, session, write } from './api.js'
 import { effectiveFact } from './books.js'
@@ -11,24 +11,32 @@ const CONFIRM_DELAY_MS = 600
 /** The node forbids frames too, but a proxy may drop that header. */
 const FRAMED = window.top !== window
 
-/** `run` returns the sentence that reports the outcome.
- * @typedef {{ verb: string, title: string, danger?: boolean, details: () => Child[],
+/** `validate` throws if the user must correct the input. `run` returns the sentence that reports
+ * the outcome.
+ * @typedef {{ verb: string, title: string, danger?: boolean,
+ *   details: () => Child[] | Promise<Child[]>, validate?: () => unknown,
  *   run: () => Promise<string> }} Action */
 
 /** @param {Action} action @param {AbortSignal} signal */
-function askToConfirm({ verb, title, danger, details, run }, signal) {
+function askToConfirm({ verb, title, danger, details, validate, run }, signal) {
   const state = make('div', '')
+  const body = make('fieldset', '', make('p', 'note loading', 'Loading\u2026'))
   const cancel = make('button', { id: 'cancel', onclick: () => dialog.close() }, 'Cancel')
   const button = make('button',
     { id: 'confirm', className: danger ? 'danger' : 'primary', disabled: true }, verb)
-  const dialog = make('dialog', { ariaLabel: title }, make('h2', '', title), ...details(), state,
+  const dialog = make('dialog', { ariaLabel: title }, make('h2', '', title), body, state,
     make('div', 'buttons', cancel, button))
   const { key } = session
   const report = (/** @type {Child} */ what) => key === session.key && update(byId('notice'), what)
   let sent = false
   button.onclick = async (event) => {
     if (!event.isTrusted) return
-    button.disabled = sent = true
+    try {
+      validate?.()
+    } catch (error) {
+      return update(state, failure(error, true))
+    }
+    button.disabled = body.disabled = sent = true
     update(state)
     update(cancel, 'Close')
     try {
@@ -45,10 +53,17 @@ function askToConfirm({ verb, title, danger, details, run }, signal) {
   }
   dialog.onclose = () => {
     dialog.remove()
-    if (sent && !signal.aborted) session.dispatchEvent(new Event('changed'))
+    if ((sent || button.hidden) && !signal.aborted) session.dispatchEvent(new Event('changed'))
   }
   signal.addEventListener('abort', () => dialog.remove())
-  setTimeout(() => { button.disabled = sent }, CONFIRM_DELAY_MS)
+  body.oninput = () => update(state)
+  Promise.resolve().then(details).then((children) => {
+    body.replaceChildren(...make('div', '', ...children).childNodes)
+    setTimeout(() => { button.disabled = sent }, CONFIRM_DELAY_MS)
+  }, (error) => {
+    update(body, failure(error))
+    button.hidden = true
+  })
   update(byId('notice'))
   document.body.append(dialog)
   dialog.showModal()
@@ -56,7 +71,7 @@ function askToConfirm({ verb, title, danger, details, run }, signal) {
 }
 
 /** @param {AbortSignal} signal @param {(Action | false)[]} actions */
-const actionButtons = (signal, ...actions) => !FRAMED && make('span', 'buttons',
+export const actionButtons = (signal, ...actions) => !FRAMED && make('span', 'buttons',
   ...actions.map((action) => action && make('button', { name: action.verb.toLowerCase(),
     onclick: () => askToConfirm(action, signal) }, action.verb)))
 

@@ -50,7 +50,7 @@ async function call(method, params) {
     if (!error) return result
     if (error.data.code !== 'overloaded' || attempt === ATTEMPTS_MAX) {
       throw Object.assign(new Error(error.message, { cause: error.data.code }),
-        { final: !error.data.retryable })
+        { final: !error.data.retryable, data: error.data })
     }
     await sleep(1000 * attempt)
   }
@@ -73,17 +73,18 @@ export async function write(method, params) {
   return /** @type {Results[M]} */ (result)
 }
 
-/** Reads a list up to the first page with a row. The node examines a bounded number of records for
- * a page, so many pages can be empty. A scan that gives up returns no rows, and a cursor.
+/** Reads a list until it has `least` rows. The node examines a bounded number of records for a
+ * page, so many pages can be empty. A scan that gives up returns fewer rows, and a cursor.
  * @template {List} M @template Row @param {M} method @param {object} params
  * @param {(page: Results[M]) => Row[] | Promise<Row[]>} rowsOf @param {AbortSignal} signal */
-export async function scan(method, params, rowsOf, signal) {
+export async function scan(method, params, rowsOf, signal, least = 1) {
   const end = performance.now() + SCAN_MS_MAX
   let page = await read(method, params)
-  const { seq } = page
+  const [{ seq }, rows] = [page, /** @type {Row[]} */ ([])]
   for (let pages = 1; ; pages++) {
-    const [rows, cursor] = [await rowsOf(page), page.cursor]
-    if (rows.length > 0 || cursor === null || signal.aborted || performance.now() > end
+    const { cursor } = page
+    rows.push(...await rowsOf(page))
+    if (rows.length >= least || cursor === null || signal.aborted || performance.now() > end
       || (!session.full && pages === SCAN_PAGES_RESTRICTED_MAX)) return { rows, cursor, seq }
     page = await read(method, { ...params, cursor })
   }

@@ -9,6 +9,9 @@ const SETTINGS_WAIT_MS = 1000 // then the node's own copy must do, because there
 /** `kept` has the user's choice of `by` and `tz`, and `finance` the last query of that page. */
 const books = { zone: '', closed: '', kept: { by: '', tz: 'UTC' }, finance: '' }
 
+/** The zone in which the books' days begin, as far as this browser knows it. */
+export const booksZone = () => books.zone && isZone(books.zone) ? books.zone : 'UTC'
+
 export function forgetBooks(zone = '') {
   Object.assign(books, { zone, finance: '',
     kept: { by: 'effective', tz: zone && isZone(zone) ? zone : 'UTC' } })

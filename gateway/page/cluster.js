@@ -62,7 +62,7 @@ const lag = (id) => ({ status }) => status.leader === null ? null
   : status.nodes.find((one) => one.id === id && one.reachable)?.behind_seconds ?? null
 
 /** @param {AbortSignal} signal */
-export function charts(signal) {
+function charts(signal) {
   /** @param {string} title @param {string} unit @param {string} none the text for a gap
    * @param {(status: Status) => [string, Measure][]} measures */
   const live = (title, unit, none, measures) => {
@@ -114,7 +114,7 @@ export const problems = (/** @type {Status} */ status) => status.problems
     make('li', '', over ? badge('resolved') : badge(severity), ` ${capital(text)} `,
       !over && make('small', '', `See ${help}`)))
 
-export const hiddenCluster = () => note('Your API key may not see the totals, charts and nodes. '
+const hiddenCluster = () => note('Your API key may not see the totals, charts and nodes. '
   + 'They need read access to all accounts.')
 
 /** Asks once for each sample, and no more after the key was found to lack the role.

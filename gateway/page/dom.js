@@ -37,7 +37,9 @@ export function update(target, ...children) {
  * @param {'account' | 'payment'} kind @param {string} id */
 export const link = (kind, id, text = '') =>
   make('a', { href: `#${kind}/${id}`, className: 'name', title: id }, make('bdi', '',
-    VISIBLE.test(text) ? text : kind === 'payment' ? id.replace(/-.*-/, '\u2026') : id))
+    VISIBLE.test(text) ? text : id))
+/** An id that has no page. Like a link, it is cut to fit a table. @param {string} id */
+export const idText = (id) => make('span', { className: 'name', title: id }, make('bdi', '', id))
 export const note = (/** @type {Child[]} */ ...text) => make('p', 'note', ...text)
 export const badge = (/** @type {string} */ text, look = text) =>
   make('span', `badge ${look}`, text)
@@ -47,6 +49,11 @@ export const section = (title, ...children) =>
 /** @param {Child} title @param {Child[]} children */
 export const heading = (title, ...children) =>
   make('div', 'heading', make('h1', { tabIndex: -1 }, title), ...children)
+/** Controls that a phone folds into one line, so that the content comes first.
+ * @param {string} summary @param {Child[]} children */
+export const folded = (summary, ...children) => make('details',
+  { className: 'folded', open: !matchMedia('(max-width: 40rem)').matches },
+  make('summary', '', summary), ...children)
 /** Names and values; an entry without a value is left out.
  * @param {string} look @param {Record<string, Child>} entries */
 export const facts = (look, entries) => make('dl', look, ...Object.entries(entries)
@@ -94,23 +101,26 @@ export function part(load) {
 
 /** A table that grows by a page with each press of its button.
  * @template {List} M @param {M} method @param {object} params @param {AbortSignal} signal
- * @param {{ heads: string, empty: string,
+ * @param {{ heads: string, empty: string, least?: number,
  *   rows: (page: Results[M]) => Child[][] | Promise<Child[][]> }} list */
 export const paged = (method, params, signal, list) => part(async () => {
   const [grid, state] = [table(list.heads, []), make('div', { role: 'status' })]
   const body = grid.getElementsByTagName('tbody')[0]
   let [cursor, busy] = [/** @type {string | null} */ (Reflect.get(params, 'cursor') ?? null), false]
   const load = async () => {
-    const page = await scan(method, { limit: PAGE_ROWS, ...params, cursor }, list.rows, signal)
+    const page = await scan(method, { limit: PAGE_ROWS, ...params, cursor }, list.rows, signal,
+      list.least)
     const added = [...table(list.heads, page.rows).querySelectorAll('tbody tr')]
     body.append(...added)
     if (document.activeElement === more) added[0]?.querySelector('a')?.focus()
     cursor = page.cursor
     grid.hidden = body.rows.length === 0
     more.hidden = cursor === null
-    more.textContent = added.length > 0 ? 'Show more' : 'Search further'
+    const gaveUp = added.length < (list.least ?? 1)
+    more.textContent = gaveUp ? 'Search further' : 'Show more'
     update(state, cursor === null ? grid.hidden && note(list.empty)
-      : added.length === 0 && note('Nothing found in the records searched so far.'))
+      : gaveUp && note(added.length === 0 && 'Nothing found in the records searched so far. ',
+        'The search has stopped before the end, so there may be more.'))
   }
   const more = make('button', { onclick: async () => {
     if (busy) return

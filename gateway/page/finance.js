@@ -5,30 +5,20 @@ import { keepView, zoneWarning } from './books.js'
 import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState, statementLink,
   timeSwitch, zoneOf, zoneSelect } from './calendar.js'
 import { balancesCsv, downloadBar } from './csv.js'
-import { badge, heading, make, paged, part, section } from './dom.js'
+import { badge, folded, heading, make, paged, part, section } from './dom.js'
 import { grouped, money } from './format.js'
+import { wholeSum } from './sums.js'
 import { trialReport } from './trial.js'
-/** @import { Results, Route } from './types.js' */
+/** @import { Route } from './types.js' */
 
-const SUM_CALLS_MAX = 5000 // each reads up to 4,096 accounts and records
 const SUM_CURRENCIES = 20 // for each press of "Show more"
-
-/** @param {object} params @param {AbortSignal} signal */
-async function wholeSum(params, signal) {
-  for (let calls = 0, cursor = null; calls < SUM_CALLS_MAX; calls++) {
-    signal.throwIfAborted()
-    /** @type {Results['account.sum']} */
-    const sum = await read('account.sum', { ...params, cursor })
-    if (!(cursor = sum.cursor)) return sum
-  }
-  throw new Error('There are too many accounts to add up here. Use a longer prefix.')
-}
 
 /** @param {{ prefix: string | null }} point @param {AbortSignal} signal */
 function sumsByCurrency(point, signal) {
   const isTrial = session.full && !point.prefix
   return paged('currency.list', { limit: SUM_CURRENCIES }, signal, {
-    heads: `Currency|${isTrial ? 'Books|' : ''}>Accounts|>Debit-normal|=Credit-normal`,
+    heads: `Currency|${isTrial ? 'Books|' : ''}>Accounts|>Debit-normal balances|`
+      + '=Credit-normal balances',
     empty: 'There is nothing to add up.',
     rows: async ({ currencies }) => {
       const rows = []
@@ -106,13 +96,13 @@ export async function financeView({ query, signal }) {
   return [heading('Finance', choices('Report', query, address, {
     'Month or year': { period: period || query.get('date')?.slice(0, 7) || month },
     'One day': { period: '' } })),
-  make('p', 'about', period ? 'Opening balances, changes and closing balances.'
-    : 'Sums and balances at the end of a day.'),
+  folded(`Options: ${period || query.get('date') || 'now'}, ${zone}`, make('p', 'about', period
+    ? 'Opening balances, changes and closing balances.' : 'Sums and balances at the end of a day.'),
   make('div', 'bar', choices('Date', query, address, period
     ? { 'This month': { period: month }, 'Last month': { period: lastMonth.slice(0, 7) },
       'This year': { period: year }, 'Last year': { period: lastYear } }
     : { Now: { date: '' }, 'End of last month': { date: lastMonth },
       'End of last year': { date: `${lastYear}-12-31` } }), timeSwitch(query, address)),
-  financeForm(query, address), zoneWarning(zone),
+  financeForm(query, address)), zoneWarning(zone),
   part(() => (period ? trialReport : financeReport)(query, zone, signal))]
 }

@@ -8,9 +8,13 @@ const scales = new Map()
 const listed = { seq: 0, cursor: /** @type {string | null} */ (null) }
 
 /** Loads the scales that `money` needs for these payments. @param {Payment[]} payments */
-export async function learnScales(payments) {
-  const seq = Math.max(0, ...payments.filter((one) => [...one.legs, one.error?.data]
-    .some((part) => part?.currency && !scales.has(part.currency))).map((one) => one.seq))
+export const learnScales = (payments) => learnCurrencies(
+  payments.flatMap((one) => [...one.legs, one.error?.data].map((part) => part?.currency)),
+  Math.max(0, ...payments.map((one) => one.seq)))
+
+/** @param {(string | undefined)[]} codes @param {number} seq at which they all exist */
+export async function learnCurrencies(codes, seq) {
+  if (codes.every((code) => !code || scales.has(code))) return
   while (seq > listed.seq) {
     const page = await read('currency.list',
       { limit: 1000, cursor: listed.cursor, stale: null, min_seq: seq })
@@ -33,6 +37,32 @@ export function money(amount, { currency, scale = scales.get(currency) }) {
   if (scale === undefined) return `${grouped(String(amount))} minor units`
   return `${grouped(decimal(amount, scale)).replace('-', '\u2212')}\u00a0${currency}`
 }
+
+/** @param {{ currency?: string }} of */
+export function scaleOf({ currency }) {
+  const scale = scales.get(currency)
+  if (scale === undefined) throw new Error(`The currency ${currency} is unknown.`)
+  return scale
+}
+
+/** Reads an amount that a person typed. A comma is an error, because it has two meanings.
+ * @param {string} text @param {{ currency?: string }} of */
+export function minorUnits(text, of) {
+  const [scale, [, whole, fraction = '']] = [scaleOf(of), /^(\d+)(?:\.(\d+))?$/.exec(text) ?? []]
+  if (!whole || fraction.length > scale) {
+    const example = decimal(12n * 10n ** BigInt(scale), scale)
+    throw new Error(`An amount in ${of.currency} must look like ${example}.`)
+  }
+  return BigInt(whole + fraction.padEnd(scale, '0'))
+}
+
+/** The limit of a mandate or rule.
+ * @param {{ max?: string, per?: string, currency?: string, scale?: number }} limit */
+export const limitText = (limit) => limit.max === undefined ? 'none'
+  : `${money(limit.max, limit)} ${limit.per === 'total' ? 'in total' : `per ${limit.per}`}`
+
+/** `counted(2, 'key')` is `'2 keys'`. @param {number} count @param {string} noun */
+export const counted = (count, noun) => `${grouped(count)} ${noun}${count === 1 ? '' : 's'}`
 
 /** The sum of the legs in each currency. @param {Payment['legs']} legs
  * @param {(leg: Payment['legs'][0], index: number) => bigint} amountOf */
@@ -58,11 +88,17 @@ export const bytes = (/** @type {number} */ count) =>
 export const capital = (/** @type {string} */ text) => text.charAt(0).toUpperCase() + text.slice(1)
 
 /** Why a payment was refused, with amounts in major units. @param {Payment} payment */
-export function reason({ error }) {
+export function reason({ error, total: exact }) {
   if (!error || error.data.needed === undefined || error.data.available === undefined) {
     return error?.message ?? ''
   }
-  const { code, available, needed, rule, mandate } = error.data
-  return `${code.replaceAll('_', ' ')}${rule ?? mandate ? ` (${rule ?? mandate})` : ''}: `
-    + `${money(available, error.data)} of ${money(needed, error.data)}`
+  const { code, available, needed, rule, mandate, sweep } = error.data
+  const limit = rule ? ` (rule ${rule})` : mandate ? ` (mandate ${mandate})` : ''
+  const title = `${code.replaceAll('_', ' ')}${limit}`
+  if (sweep && !exact) return `${title}: nothing was available to sweep`
+  const what = sweep ? 'available in all sources' : code === 'insufficient_funds' ? 'available'
+    : code === 'limit_exceeded' ? 'left of the limit'
+      : code === 'exceeds_original' ? 'left of the original' : 'possible'
+  return `${title}: ${money(available, error.data)} was ${what}, and `
+    + `${money(needed, error.data)} was needed`
 }

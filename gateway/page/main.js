@@ -1,11 +1,14 @@
 // The console's frame: routes, login and the health sentence.
+import { accessView } from './access.js'
 import { accountsView, accountView } from './accounts.js'
 import { SILENT, codeOf, identify, read, request, session, sleep } from './api.js'
 import { forgetBooks } from './books.js'
 import { clusterView, problems, record, samples, selfOf } from './cluster.js'
 import { byId, failure, heading, make, note, update } from './dom.js'
 import { financeView } from './finance.js'
+import { fitNames } from './fit.js'
 import { capital, duration } from './format.js'
+import { paymentsView } from './journal.js'
 import { paymentView } from './order.js'
 import { allTotals, overview } from './overview.js'
 import { holds, pending, refusals } from './payments.js'
@@ -23,7 +26,8 @@ const listView = (title, about, list) => async (/** @type {Route} */ { signal })
 
 /** @type {Record<string, (route: Route) => Promise<Child[]>>} */
 const views = { overview, accounts: accountsView, account: accountView, payment: paymentView,
-  search: searchView, finance: financeView, cluster: clusterView,
+  payments: paymentsView, search: searchView, finance: financeView, access: accessView,
+  cluster: clusterView,
   holds: listView('Open holds', 'Money that is reserved, with the next expiry first.', holds),
   approvals: listView('Waiting for approval', 'Not paid yet, with the next deadline first.',
     pending),
@@ -177,8 +181,15 @@ byId('find').onsubmit = (event) => {
   if (q && location.hash === before) route(event)
 }
 // An onclick handler that returns false would cancel the link.
-byId('menu').addEventListener('click', (event) =>
-  event.target instanceof HTMLAnchorElement && event.target.hash === location.hash && route(event))
+byId('menu').addEventListener('click', (event) => {
+  if (!(event.target instanceof HTMLAnchorElement)) return
+  byId('unfold').ariaExpanded = 'false'
+  if (event.target.hash === location.hash) route(event)
+})
+byId('unfold').onclick = () => {
+  byId('unfold').ariaExpanded = `${byId('unfold').ariaExpanded !== 'true'}`
+}
+fitNames(byId('view'))
 byId('skip').onclick = () => byId('view').querySelector('h1')?.focus()
 addEventListener('hashchange', (event) => {
   update(byId('notice'))

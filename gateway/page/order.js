@@ -2,10 +2,12 @@
 import { decisions } from './actions.js'
 import { codeOf, read } from './api.js'
 import { effectiveFact, loadBooks } from './books.js'
-import { facts, heading, link, make, metadata, note, paged, part, section, table } from './dom.js'
+import { facts, failure, heading, link, make, metadata, note, paged, part, section,
+  table } from './dom.js'
 import { capital, learnScales, moment, money, reason, total } from './format.js'
-import { PAYMENT_HEADS, approvalsOf, kindOf, onlyExtends, paymentRow, paymentRows, statusOf,
-  stillHeld } from './payments.js'
+import { PAYMENT_HEADS, amountOf, approvalsOf, kindOf, onlyExtends, passesThrough, paymentRow,
+  paymentRows, statusOf, stillHeld } from './payments.js'
+import { reversals } from './refund.js'
 /** @import { Payment, Route } from './types.js' */
 
 const ORDER_PAYMENTS_MAX = 200 // that refer to one payment and are shown at once
@@ -26,6 +28,17 @@ function outcome(payment) {
     default: return payment.kind === 'release' ? `Released the hold at ${at}.`
       : `Held at ${at}, then ${payment.status}.`
   }
+}
+
+/** The amount, and what it is. @param {Payment} payment */
+function headline(payment) {
+  const what = ['refused', 'pending'].includes(payment.status) ? 'requested'
+    : !payment.kind ? 'paid' : { hold: 'originally held', capture: 'captured', refund: 'refunded',
+      release: 'freed', lower: 'freed', raise: 'added to the hold', expiry: 'expired',
+    }[payment.kind]
+  return !amountOf(payment) ? 'No amount' : make('span', '', capital(amountOf(payment)),
+    make('span', 'what', ` ${what}`,
+      passesThrough(payment) && `, as the sum of ${payment.legs.length} legs`))
 }
 
 /** Follows `original` as far as the user can see: from a refund to its capture, and to the hold.
@@ -103,23 +116,30 @@ export async function paymentView({ id, signal }) {
   const { legs, original, reference } = payment
   await learnScales([payment])
   if (payment.effective_at) await loadBooks()
+  const isUntried = payment.status === 'refused' && !payment.pending_seq
   const extras = /** @type {const} */ (
     ['asked', 'raised', 'lowered', 'captured', 'excess', 'refunded'])
-    .filter((name) => legs.some((leg) => leg[name]))
+    .filter((name) => !isUntried && legs.some((leg) => leg[name]))
+  // A total that could not be divided is recorded in the first leg, which would mislead.
+  const isUndivided = legs.length > 1 && payment.error?.data.param === 'amount'
+    && ['exceeds_original', 'original_differs', 'hold_ended'].includes(payment.error.data.code)
   const balance = (/** @type {string | undefined} */ amount, /** @type {object} */ leg) =>
     money(amount, leg) || (!payment.error && make('span', 'soft', 'not visible'))
   const isPending = payment.status === 'pending'
   return [make('p', 'kind', capital(kindOf(payment) ?? 'payment'),
     reference && ' \u00b7 ', reference && make('bdi', '', reference)),
-  heading((!onlyExtends(payment) && total(legs)) || 'No amount', statusOf(payment),
-    isPending && (await decisions(signal))(payment)),
+  heading(headline(payment), statusOf(payment), isPending ? (await decisions(signal))(payment)
+    : await reversals(payment, signal).catch(failure)),
   make('p', '', outcome(payment)),
   payment.status !== 'refused' && payment.kind !== 'expiry' && (!isPending || original)
     && section('Order', part(() => wholeOrder(payment, signal))),
-  legs.length > 0 && section('Legs', table(['From|To|=Amount', ...extras.map(capital),
-    'Payer\u2019s balance after', 'Payee\u2019s balance after'].join('|>'),
+  legs[0]?.debit && !isUndivided && section('Legs', table([
+    `From|To|=${isUntried ? 'Requested' : 'Amount'}`,
+    ...extras.map((name) => name === 'asked' ? 'Ceiling' : capital(name)),
+    ...isUntried ? [] : ['Payer\u2019s balance after', 'Payee\u2019s balance after']].join('|>'),
   legs.map((leg) => [link('account', leg.debit), link('account', leg.credit),
-    money(leg.amount, leg), ...extras.map((name) => money(leg[name] ?? '0', leg)),
+    (isUntried && leg.asked ? 'up to ' : '') + money(leg.amount, leg),
+    ...extras.map((name) => money(leg[name] ?? (name === 'asked' ? undefined : '0'), leg)),
     balance(leg.debit_balance, leg), balance(leg.credit_balance, leg)]))),
   section('Details', facts('details', { Id: make('code', '', payment.id),
     Reference: reference && make('bdi', '', reference),

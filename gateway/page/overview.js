@@ -1,16 +1,17 @@
-// The first view: totals, live charts and the newest payments.
+// The first view: the daily volume, the totals and the newest payments.
 import { read, session, sleep } from './api.js'
 import { accounts } from './accounts.js'
-import { charts, hiddenCluster, watch } from './cluster.js'
+import { watch } from './cluster.js'
 import { badge, failure, heading, make, note, paged, section, table, update } from './dom.js'
 import { followPayments } from './feed.js'
 import { grouped, money } from './format.js'
-import { PAYMENT_HEADS, paymentRows } from './payments.js'
-/** @import { Payment, Results, Route } from './types.js' */
+import { PAYMENT_HEADS, nameOrder, paymentRows } from './payments.js'
+import { volumeSection } from './volume.js'
+/** @import { Results, Route } from './types.js' */
 
 const REDRAW_MS = 500
 const OVERVIEW_ROWS = 5 // of totals, or of a restricted user's accounts
-const TOTALS = { heads: 'Currency|Books|>Accounts|>Held|>Debits|=Credits',
+const TOTALS = { heads: 'Currency|Books|>Accounts|>Held now|>Posted debits|=Posted credits',
   empty: 'The ledger is empty. Start with payledger currency create EUR 2.',
   rows: (/** @type {Results['ledger.totals']} */ page) => page.totals.map((one) => [one.currency,
     one.debits_posted === one.credits_posted && one.debits_held === one.credits_held
@@ -28,16 +29,7 @@ function totals(signal) {
     update(list, page.totals.length ? table(TOTALS.heads, TOTALS.rows(page)) : note(TOTALS.empty))
     all.hidden = page.cursor === null
   }, (error) => update(list, failure(error))))
-  return section('Totals', list, all)
-}
-
-/** An event lacks the reference of its original, so this reads it, once. A restricted user may have
- * too low a rate limit for that, and sees the original's id. @param {Payment} event */
-async function nameOrder(event) {
-  if (!session.full || !event.original || 'original_reference' in event) return
-  const payment = await read('payment.get', { id: event.id }).catch(() => null)
-  event.original_reference = event.id === event.original // an expiry has the id of its hold
-    ? payment?.reference : payment?.original_reference
+  return section('Totals since the start', list, all)
 }
 
 /** The list stands still while someone points at it or uses it. @param {AbortSignal} signal */
@@ -72,7 +64,7 @@ function newestPayments(signal) {
 }
 
 /** @param {Route} route */
-export const overview = async ({ signal }) => [heading('Overview'), ...session.full
-  ? [charts(signal), totals(signal), newestPayments(signal)]
-  : [section('Your accounts', accounts(signal, '', { limit: OVERVIEW_ROWS })),
-    newestPayments(signal), hiddenCluster()]]
+export const overview = async ({ signal }) => [heading('Overview'), volumeSection(signal),
+  session.full ? totals(signal)
+    : section('Your accounts', accounts(signal, '', { limit: OVERVIEW_ROWS })),
+  newestPayments(signal)]

@@ -1,8 +1,9 @@
 // Lists of payments.
 import { decisions } from './actions.js'
+import { read, session } from './api.js'
 import { effectiveLine, loadBooks } from './books.js'
 import { badge, link, make, paged } from './dom.js'
-import { capital, learnScales, moment, reason, total } from './format.js'
+import { capital, learnScales, moment, money, reason, total } from './format.js'
 /** @import { Child, Payment } from './types.js' */
 
 export const PAYMENT_HEADS = 'Payment|Status|From|To|=Amount|>Time (UTC)'
@@ -26,22 +27,55 @@ export function paymentName(one) {
     ...reference ? [make('small', '', capital(kind), ...origin)] : origin)
 }
 
-export const stillHeld = (/** @type {Payment} */ { legs }) =>
-  total(legs, (leg) => BigInt(leg.amount) + BigInt(leg.raised ?? 0) + BigInt(leg.excess ?? 0)
-    - BigInt(leg.captured ?? 0) - BigInt(leg.lowered ?? 0))
+export const heldOf = (/** @type {Payment['legs'][0]} */ leg) => BigInt(leg.amount)
+  + BigInt(leg.raised ?? 0) + BigInt(leg.excess ?? 0) - BigInt(leg.captured ?? 0)
+  - BigInt(leg.lowered ?? 0)
+export const stillHeld = (/** @type {Payment} */ { legs }) => total(legs, heldOf)
+
+/** An event lacks the reference of its original, so this reads it, once. A restricted user may have
+ * too low a rate limit for that, and sees the original's id. @param {Payment} event */
+export async function nameOrder(event) {
+  if (!session.full || !event.original || 'original_reference' in event) return
+  const payment = await read('payment.get', { id: event.id }).catch(() => null)
+  event.original_reference = event.id === event.original // an expiry has the id of its hold
+    ? payment?.reference : payment?.original_reference
+}
+
+/** The amount of a payment. The legs of a sweep that was refused at once hold only ceilings, and a
+ * refused request for all that is left has no amount. @param {Payment} payment */
+export function amountOf(payment) {
+  const { legs, status, original, pending_seq: waited, total: exact } = payment
+  if (onlyExtends(payment)) return ''
+  if (exact) return money(exact, legs[0])
+  if (status !== 'refused' || waited) return total(legs)
+  if (original && legs.every((leg) => leg.amount === '0')) {
+    return payment.kind === 'raise' ? '' : 'All that was left'
+  }
+  return (legs.some((leg) => leg.asked) ? 'up to ' : '') + total(legs)
+}
+
+/** Money that passes through an account is in the sum twice. @param {Payment} payment */
+export const passesThrough = ({ legs }) => legs.some((leg) => leg.debit && leg.amount !== '0'
+  && legs.some((other) => other.credit === leg.debit && other.amount !== '0'))
+
+/** The amount, with a remark where it could be taken for something else. @param {Payment} one */
+const amountCell = (one) => make('span', '', amountOf(one), passesThrough(one)
+  && make('small', '', `sum of ${one.legs.length} legs`), one.kind === 'hold'
+  && one.legs.some((leg) => leg.captured ?? leg.raised ?? leg.lowered)
+  && make('small', '', 'originally held'))
 
 /** The first payer and payee, or those of the leg that was refused. @param {Payment} payment */
 function parties({ legs, error }) {
   const leg = legs[Number(/^(?:legs|amounts)\[(\d+)/.exec(error?.data.param ?? '')?.[1] ?? 0)]
   return /** @type {const} */ (['debit', 'credit']).map((side) => {
     const others = new Set(legs.map((one) => one[side])).size - 1
-    return leg && make('span', '', link('account', leg[side]),
+    return leg?.[side] && make('span', '', link('account', leg[side]),
       others > 0 && make('span', 'soft', `\u00a0+${others}`))
   })
 }
 
 export const paymentRow = (/** @type {Payment} */ one) => [paymentName(one), statusOf(one),
-  ...parties(one), !onlyExtends(one) && total(one.legs), moment(one.time)]
+  ...parties(one), amountCell(one), moment(one.time)]
 
 /** @param {Payment[]} payments @param {(payment: Payment) => Child[]} row */
 export async function paymentRows(payments, row = paymentRow) {
@@ -67,7 +101,7 @@ export const pending = (signal, party) => paged('payment.list', { status: 'pendi
       const buttons = payments.length > 0 ? await decisions(signal) : null
       if (payments.some((one) => one.effective_at)) await loadBooks()
       return paymentRows(payments, (one) => [make('span', '', paymentName(one), effectiveLine(one)),
-        ...parties(one), total(one.legs),
+        ...parties(one), amountCell(one),
         make('span', 'wrap', approvalsOf(one), make('small', '', `by ${moment(one.ends_at)} UTC`)),
         buttons?.(one)])
     } })
@@ -76,10 +110,10 @@ export const pending = (signal, party) => paged('payment.list', { status: 'pendi
  * @param {AbortSignal} signal @param {object} [filter] @param {string} [reference] */
 export const refusals = (signal, filter, reference) => paged('event.list', {
   types: ['payment.refused'], order: 'newest', ...filter }, signal, {
-  heads: 'Payment|From|To|=Amount|Reason|>Time (UTC)',
+  heads: 'Payment|From|To|=Requested|Reason|>Time (UTC)',
   empty: reference ? 'No refused payment has this reference.' : 'No payments were refused.',
   rows: (page) => paymentRows(
     page.events.filter((one) => !reference
       || one.reference?.toLowerCase().startsWith(reference.toLowerCase())),
-    (one) => [paymentName(one), ...parties(one), total(one.legs),
+    (one) => [paymentName(one), ...parties(one), amountCell(one),
       make('span', 'wrap', reason(one)), moment(one.time)]) })

@@ -1,5 +1,5 @@
 // Search by the prefix of an account id, a reference or a payment id.
-import { ACCOUNT_PREFIX, accounts } from './accounts.js'
+import { ACCOUNT_PREFIX, accounts, accountsWithSums } from './accounts.js'
 import { read, session } from './api.js'
 import { heading, make, note, paged, part, section } from './dom.js'
 import { capital } from './format.js'
@@ -93,7 +93,7 @@ export async function searchView({ query, signal }) {
     return []
   }
   return [make('p', 'kind', 'Search'), heading(make('bdi', '', text)),
-    named.length > 0 && section('Accounts', accounts(signal, text)),
+    named.length > 0 && section('Accounts', accountsWithSums(signal, text)),
     referenced?.length !== 0
       && section('Payments by reference', foundPayments(signal, { reference_prefix: text })),
     identified?.length !== 0 && section('Payments by id',

@@ -5,7 +5,7 @@ type Wire<T> = T extends bigint ? string : T extends object ? { [K in keyof T]: 
 
 export type Account = Wire<t.Account>
 export type AccountUpdate = Wire<t.AccountUpdatedEvent>
-export type Identity = { user?: string, role: string, may?: string[] }
+export type Identity = { user?: string, role: string, key_number?: number, may?: string[] }
 export type Payment = Wire<t.Payment>
 export type Status = t.ClusterStatusResult
 export type Results = Wire<{
@@ -18,13 +18,18 @@ export type Results = Wire<{
   'cluster.status': t.ClusterStatusResult
   'currency.list': t.CurrencyListResult
   'event.list': Omit<t.EventListResult, 'events'> & { events: t.PaymentEvent[] }
+  'key.end': t.KeyEndResult
   'ledger.totals': t.LedgerTotalsResult
+  'mandate.list': t.MandateListResult
   'payment.approve': t.PaymentApproveResult
+  'payment.create': t.PaymentCreateResult
   'payment.get': t.PaymentGetResult
   'payment.list': t.PaymentListResult
   'payment.reject': t.PaymentRejectResult
+  'payment.simulate': t.PaymentSimulateResult
   'period.get': t.PeriodGetResult
   'rule.list': t.RuleListResult
+  'user.list': t.UserListResult
 }>
 export type List = Extract<keyof Results, `${string}.${'list' | 'statement' | 'totals'}`>
 export type Child = Node | string | null | undefined | false

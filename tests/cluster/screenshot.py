@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Makes the README's picture of the console, from a minute of a simulated marketplace.
+"""Makes the README's picture of the console, from a month of a simulated marketplace.
 
     tests/cluster/screenshot.py [FILE]      the default is docs/figures/console.png
 
@@ -8,63 +8,80 @@ they are installed.
 """
 import asyncio
 import base64
-import itertools
-import math
+import datetime
 import os
 import random
 import shutil
 import subprocess
 import sys
 import time
+import uuid
 
+from backups import Backup
 from chromium import page
-from client import Client, leg, legs_payment, new_id, payment
+from client import Client, leg, legs_payment, payment
 from cluster import Cluster
 from harness import TREE
+from import_files import imported, line
 
 SELLERS = [f"seller:{name}" for name in ("atelier-nord", "bike-works", "casa-verde", "paper-moon")]
 CUSTOMERS = [f"customer:{number}" for number in range(1040, 1400)]
-SECONDS = 62
+DAYS = 32
+ZONE = "America/Los_Angeles"
 
 
-async def open_marketplace(client):
-    await client.settled("cluster.upgrade", {})
-    for currency, bank, others in (("EUR", "bank:eur", ["platform:fees", *SELLERS, *CUSTOMERS]),
-                                   ("USD", "bank:usd", ["treasury:usd"])):
-        await client.call("currency.create", {"code": currency, "scale": 2})
-        await client.call("account.open", {"id": bank, "currency": currency, "normal": "debit"})
-        for account in others:
-            await client.call("account.open", {"id": account, "currency": currency})
-    await client.call("payment.create", payment("bank:usd", "treasury:usd", 12500000))
-    await client.call("payment.batch", {"mode": "atomic", "items": [
-        payment("bank:eur", customer, 90000) for customer in CUSTOMERS]})
-
-
-async def order(client, chance, number):
-    """A sale with a fee. Some are held first, some are refunded, and a few are too expensive."""
+def order(chance, number):
+    """A sale with a fee. Some are held first, and some are refunded."""
+    def some_id():
+        return str(uuid.UUID(int=chance.getrandbits(128), version=4))
     customer, price = chance.choice(CUSTOMERS), chance.randrange(5, 120) * 100 - 10
-    price *= 200 if number % 23 == 0 else 1
+    if number % 5 == 0:
+        return [payment("bank:usd", "seller:harbor-goods", price, id=some_id(),
+                        reference=f"order-{number}")]
     sale = legs_payment(leg(customer, chance.choice(SELLERS), price - price // 20),
-                        leg(customer, "platform:fees", price // 20), reference=f"order-{number}")
-    if number % 3 == 0:
-        sale["hold_seconds"] = 7 * 86400
-    if "error" in await client.reply("payment.create", sale):
-        return
-    if number % 6 == 0 or number % 7 == 0:
-        await asyncio.sleep(1)
-        kind = "capture" if "hold_seconds" in sale else "refund"
-        await client.reply("payment.create", {"id": new_id(), kind: sale["id"]})
+                        leg(customer, "platform:fees", price // 20), id=some_id(),
+                        reference=f"order-{number}")
+    if number % 6 == 0:
+        return [{**sale, "hold_seconds": 7 * 86400}, {"id": some_id(), "capture": sale["id"]}]
+    return [sale, {"id": some_id(), "refund": sale["id"]}] if number % 19 == 0 else [sale]
 
 
-async def trade(client, seconds):
-    chance, begin, orders = random.Random(1), time.monotonic(), []
-    for number in itertools.count(48200):
-        elapsed = time.monotonic() - begin
-        if elapsed > seconds:
-            break
-        orders.append(asyncio.create_task(order(client, chance, number)))
-        await asyncio.sleep(chance.expovariate(30 + elapsed / 4 + 10 * math.sin(elapsed / 6)))
-    await asyncio.gather(*orders)
+def history():
+    """The input of `payledgerd import`, with more orders on weekdays and towards the end."""
+    def at(seconds):
+        return datetime.datetime.fromtimestamp(seconds, datetime.UTC).strftime("%FT%TZ")
+    chance, end = random.Random(1), time.time() - 5
+    now = end - DAYS * 86400
+    for currency, others in (("EUR", ["platform:fees", *SELLERS, *CUSTOMERS]),
+                             ("USD", ["seller:harbor-goods"])):
+        yield line(at(now), "currency.create", {"code": currency, "scale": 2})
+        yield line(at(now), "account.open", {"id": f"bank:{currency.lower()}",
+                                             "currency": currency, "normal": "debit"})
+        for account in others:
+            yield line(at(now), "account.open", {"id": account, "currency": currency})
+    yield line(at(now), "period.set", {"zone": ZONE})
+    for customer in CUSTOMERS:
+        yield line(at(now), "payment.create", payment("bank:eur", customer, 400000))
+    number = 48200
+    while True:
+        weekend = time.gmtime(now - 8 * 3600).tm_wday >= 5
+        daily = (330 - 4 * (end - now) / 86400) * (0.6 if weekend else 1)
+        now, number = now + chance.expovariate(daily / 86400), number + 1
+        if now > end:
+            return
+        for params in order(chance, number):
+            yield line(at(now), "payment.create", params)
+
+
+async def open_marketplace(cluster, more=()):
+    """Starts the cluster with the history, and returns its leader and a client."""
+    cluster.make_pki()
+    cluster.write_config()
+    imported(cluster, [*history(), *more], check=True)
+    Backup(cluster).restore(cluster)
+    cluster.start()
+    leader = await cluster.wait_leader()
+    return leader, await Client.open(cluster.url(leader))
 
 
 async def capture(show, path):
@@ -76,18 +93,14 @@ async def capture(show, path):
 async def main(path):
     cluster = Cluster(os.path.join(TREE, "build/release"), name="marketplace")
     try:
-        cluster.format()
-        cluster.start()
-        leader = await cluster.wait_leader()
-        client = await Client.open(cluster.url(leader))
-        await open_marketplace(client)
-        trading = asyncio.create_task(trade(client, SECONDS + 10))
+        leader, client = await open_marketplace(cluster)
         async with page(cluster, leader) as show:
             await show.screen(1360, height=900)
             await show.command("Emulation.setScrollbarsHidden", {"hidden": True})
-            await asyncio.sleep(SECONDS)
+            await show.sees("any one node may fail", within="summary")
+            await show.sees("Previous 30 days", "Live", "order-")
+            await show.until("!document.querySelector('.loading, .partial')")
             await capture(show, path)
-        await trading
         await client.close()
     finally:
         cluster.close()

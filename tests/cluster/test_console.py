@@ -81,8 +81,10 @@ async def the_live_list_is_pushed_bounded_and_resumes(run):
         assert await pushed() == 1
         await near.call("payment.create", {"id": new_id(), "refund": first["id"]})
         await show.sees("Refund of first", within="newest")
+        await show.go("#cluster", "Nodes")
         await show.until(r"/Payments per second\s+(0\.)?[1-9].*p99\s+\d/s"
                          ".test(document.querySelector('.charts').innerText)")
+        await show.go("#overview", "Live")
 
         async def sampling():
             await pay_many(client, book.bank, shop, 500)
@@ -121,15 +123,15 @@ async def each_key_is_shown_what_it_may_see(run):
             await show.sees(f"{user} ({role})", within="user")
             await show.sees("+10.00 EUR")
             if user.startswith("carol"):
-                text = await show.go("#overview", "Available", "posted", "may not see the totals")
+                text = await show.go("#overview", "Available", "posted", "to your accounts")
                 assert "secret" not in text and "shop" not in text, text
                 await show.go(f"#payment/{uid(1)}", "not visible")
                 await show.go("#account/shop", "or your API key may not see it")
                 await show.go("#cluster", "may not see the totals, charts and nodes")
                 await show.go("#totals", "Your API key may not see this")
             else:
-                await show.go("#overview", "secret", "balanced", "Replication lag")
-                await show.go("#cluster", "Busiest clients")
+                await show.go("#overview", "secret", "balanced")
+                await show.go("#cluster", "Replication lag", "Busiest clients")
                 await show.sees("needs the role" if user == "audit" else user, within="clients")
             await show.go("#account/carol", "+10.00 EUR")
             await show("document.getElementById('logout').click()")

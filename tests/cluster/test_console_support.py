@@ -7,34 +7,17 @@ from backups import prepared
 from chromium import page
 from client import payment
 from command_line import pay_tool
+from console_steps import BUTTONS, act, dialog_shows, switch_user
 from harness import case
 from import_files import imported, line, pay, restored
-from restricted_users import key_of, town, uid, user_params
+from restricted_users import town, uid, user_params
 
-BUTTONS = "[...document.querySelectorAll('#view .buttons button')].map((one) => one.name).join()"
 # The next request is executed, but its response is lost.
 LOSE_RESPONSE = """{ const real = fetch; window.fetch = async (path, options) => {
   const response = await real(path, options)
   if (!/account.update|payment.approve/.test(options.body)) return response
   window.fetch = real
   throw new TypeError() } }"""
-
-
-async def switch_user(show, user):
-    if await show("document.getElementById('logout')?.offsetParent && sessionStorage.length"):
-        await show.click("#logout")
-    await show.enter("key", key_of(user))
-    await show.sees(f"{user} (", within="user")
-
-
-async def act(show, button, outcome):
-    await show.click(f"button[name={button}]")
-    await show.click("#confirm")
-    await show.sees(outcome, within="notice")
-
-
-async def dialog_shows(show, text):
-    await show.until(f"document.querySelector('dialog')?.innerText.includes({json.dumps(text)})")
 
 
 @case(120)

@@ -53,7 +53,7 @@ async def it_finds_by_keyboard_alone(run):
     await client.call("account.list")  # commits the ledger file, which the console's lists read
     async with page(cluster) as show:
         await show.until(f"{TEXT.format('summary')}.includes('Payments run')")
-        for _ in range(10):  # to the field, whatever stands before it
+        for _ in range(20):  # to the field, whatever stands before it
             await show.key("Tab", 9)
             if await show("document.activeElement.id") == "wanted":
                 break
@@ -181,8 +181,7 @@ async def all_of_it_fits_and_can_be_read(run):
                 await show.screen(width, scheme)
                 assert await show(WIDE) == "", (width, address, await show(WIDE))
                 assert await show(CONTRAST) >= 4.5, (scheme, await show(CONTRAST))
-        top = "document.querySelector('{}').getBoundingClientRect().top"
-        assert await show(top.format("#newest")) < await show(top.format(".charts")), "money first"
+        assert await show("document.querySelector('.charts')") is None, "the cluster page has them"
 
 
 @case(120)

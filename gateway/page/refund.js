@@ -1,0 +1,270 @@
+// Refunds and releases.
+//
+// All of the console's requests for one order take their ids from one sequence, which is derived
+// from the order's id. A dialog takes the first unused id, and only then reads the order. So any
+// other request of a console, from any tab or person, has either been executed and is shown in the
+// dialog, or has the same id, and then the ledger executes only one of the two. Nothing is stored
+// in the browser.
+import { actionButtons } from './actions.js'
+import { codeOf, read, write } from './api.js'
+import { make, table, update } from './dom.js'
+import { decimal, minorUnits, moment, money, reason, scaleOf, total } from './format.js'
+import { heldOf, stillHeld } from './payments.js'
+/** @import { Action } from './actions.js' */
+/** @import { Payment } from './types.js' */
+
+const ORDER_PAGES_MAX = 8 // of one list
+const REFUNDED_CAPTURES_MAX = 24 // whose refunds are read; the ledger checks what is left anyway
+const EARLIER_REFUNDS_SHOWN = 3
+const LINEARIZABLE = { stale: null }
+/** Errors of a simulation after which an action is not offered. */
+const IMPOSSIBLE = ['not_allowed', 'payment_not_found', 'original_differs', 'exceeds_original',
+  'hold_ended', 'not_supported_yet']
+/** Ids of a sequence that a hidden payment has used. @type {Set<string>} */
+const foreignIds = new Set()
+
+/** All but the last four digits of a version 8 UUID. Pages of different releases must agree on it,
+ * so it must never change. Web Crypto is missing on plain HTTP, and nothing here is a secret.
+ * @param {string} order */
+function sequenceOf(order) {
+  let bits = BigInt(`0x${order.replaceAll('-', '')}`)
+  for (let round = 0; round < 4; round++) {
+    bits = BigInt.asUintN(128, ((bits ^ bits >> 64n) + 1n) * 0x9e3779b97f4a7c15f39cc0605cedc835n)
+  }
+  return bits.toString(16).padStart(32, '0')
+    .replace(/(.{8})(.{4})(.{3})(.{3})(.{8}).*/, '$1-$2-8$3-8$4-$5')
+}
+
+/** @param {object} params of `payment.list` */
+async function allPayments(params) {
+  const all = []
+  for (let pages = 0, cursor = null; pages < ORDER_PAGES_MAX; pages++) {
+    /** @type {{ payments: Payment[], cursor: string | null }} */
+    const page = await read('payment.list', { ...params, ...LINEARIZABLE, limit: 1000, cursor })
+    all.push(...page.payments)
+    if (!(cursor = page.cursor)) return all
+  }
+  throw new Error('This order has too many payments for the console. Use the command line.')
+}
+
+/** A capture belongs to the order of its hold. @param {Payment} payment */
+const orderIdOf = ({ id, kind, original }) => (kind === 'capture' && original) || id
+
+/** @param {Payment} payment */
+async function nextId(payment) {
+  const prefix = sequenceOf(orderIdOf(payment))
+  const taken = await allPayments({ prefix })
+  const used = new Set([...taken.map((one) => one.id), ...foreignIds])
+  const idAt = (/** @type {number} */ index) => prefix + index.toString(16).padStart(4, '0')
+  let index = 0
+  while (used.has(idAt(index))) index++
+  return { id: idAt(index), taken }
+}
+
+/** @param {Payment} payment */
+const unrefunded = ({ kind, legs }) => legs.map((leg) =>
+  BigInt((kind === 'hold' ? leg.captured : leg.amount) ?? 0) - BigInt(leg.refunded ?? 0))
+
+/** The order's posted and pending refunds, newest first, and what is left of each leg.
+ * @param {Payment} payment @param {Payment[]} taken the payments that have ids of the sequence */
+async function refundState(payment, taken) {
+  const order = orderIdOf(payment)
+  const followers = await allPayments({ original: order })
+  const captures = followers.filter((one) => one.kind === 'capture').map((one) => one.id)
+  const ofCaptures = await Promise.all([...new Set([payment.id, ...captures])]
+    .filter((id) => id !== order).slice(0, REFUNDED_CAPTURES_MAX)
+    .map((original) => allPayments({ original })))
+  const refunds = [...new Map([...taken, ...followers, ...ofCaptures.flat()]
+    .map((one) => [one.id, one])).values()].sort((one, other) => other.seq - one.seq)
+    .filter(({ kind, status, original = '' }) => kind === 'refund' && status !== 'refused'
+      && [order, ...captures].includes(original))
+  const [own, whole] = await Promise.all([...new Set([payment.id, order])].map(async (id) => {
+    const now = await read('payment.get', { id, ...LINEARIZABLE })
+    const waiting = refunds.filter((one) => one.status === 'pending'
+      && (id === order || one.original === id))
+    return unrefunded(now).map((amount, index) =>
+      waiting.reduce((rest, one) => rest - BigInt(one.legs[index].amount), amount))
+  }))
+  const left = own.map((amount, index) => whole && whole[index] < amount ? whole[index] : amount)
+  return { refunds, left: left.map((amount) => amount > 0n ? amount : 0n) }
+}
+
+/** Divides a total as the ledger does. The dialog can thus show each leg before it is sent.
+ * @param {bigint} amount @param {bigint[]} left @param {boolean} inProportion */
+function divide(amount, left, inProportion) {
+  const all = left.reduce((sum, one) => sum + one)
+  const shares = left.map((one) => inProportion ? amount * one / all : 0n)
+  const remainder = (/** @type {number} */ index) => amount * left[index] % all
+  let rest = shares.reduce((sum, one) => sum - one, amount)
+  for (const index of [...left.keys()].sort((one, other) => !inProportion ? other - one
+    : Number(remainder(other) - remainder(one)))) {
+    const most = inProportion ? 1n : left[index]
+    const added = rest < most ? rest : most
+    shares[index] += added
+    rest -= added
+  }
+  return shares
+}
+
+/** A field for each leg, and one for the total where the ledger can divide one. All start empty.
+ * `amounts` throws unless they hold a valid refund. @param {Payment['legs']} legs
+ * @param {bigint[]} left */
+function refundForm(legs, left) {
+  const field = (/** @type {string} */ id, /** @type {string} */ ariaLabel) =>
+    make('input', { id, ariaLabel, inputMode: 'decimal', autocomplete: 'off', maxLength: 60 })
+  const open = [...legs.keys()].filter((index) => left[index] > 0n)
+  const fields = legs.map((leg, index) => field(open.length === 1 && open[0] === index ? 'amount'
+    : `amount-${index}`, `Refund from ${leg.credit} to ${leg.debit} in ${leg.currency}`))
+  const [onePayer, onePayee] = /** @type {const} */ (['debit', 'credit'])
+    .map((side) => legs.every((leg) => leg[side] === legs[0][side]))
+  const [sum, outcome] = [field('amount', 'Total'), make('p', { id: 'outcome', role: 'status' })]
+  /** @param {string} text @param {Payment['legs'][0]} leg @param {bigint} most */
+  const parse = (text, leg, most) => {
+    const amount = text.trim() ? minorUnits(text.trim(), leg) : 0n
+    if (amount > most) throw new Error(`Only ${money(most, leg)} is left to refund.`)
+    return amount
+  }
+  const all = left.reduce((one, other) => one + other)
+  const amounts = () => {
+    parse(sum.value, legs[0], all)
+    const values = fields.map(({ value }, index) => parse(value, legs[index], left[index]))
+    if (!values.some(Boolean)) throw new Error('Enter the amount to refund.')
+    return values
+  }
+  /** @param {() => bigint[] | void} change returns the new values of the legs' fields, if any */
+  const edit = (change) => () => {
+    try {
+      change()?.forEach((amount, index) => {
+        fields[index].value = amount ? decimal(amount, scaleOf(legs[index])) : ''
+      })
+      const values = amounts()
+      update(outcome, make('strong', '', `This refunds ${total(legs, (_, at) => values[at])}`),
+        `, and leaves ${total(legs, (_, at) => left[at] - values[at])} to refund.`)
+    } catch (error) {
+      update(outcome, make('span', 'warn', /** @type {Error} */ (error).message))
+    }
+  }
+  sum.oninput = edit(() => {
+    for (const one of fields) one.value = ''
+    return divide(parse(sum.value, legs[0], all), left, onePayer)
+  })
+  for (const one of fields) one.oninput = edit(() => { sum.value = '' })
+  const hasTotal = open.length > 1 && (onePayer || onePayee)
+  const everything = make('button', { id: 'everything', onclick: edit(() => {
+    sum.value = hasTotal ? decimal(all, scaleOf(legs[0])) : ''
+    return left
+  }) }, 'All that is left')
+  return { amounts, elements: [table('From|Back to|>Left|=Refund', open.map((index) =>
+    [legs[index].credit, legs[index].debit, money(left[index], legs[index]), fields[index]])),
+  make('div', 'buttons', everything,
+    hasTotal && make('label', '', `Total in ${legs[0].currency}`, sum)), outcome] }
+}
+
+/** Sends the request, and explains a used id.
+ * @param {{ id: string }} params @param {Payment} payment */
+const sendOnce = (params, payment) => write('payment.create', params).catch(async (error) => {
+  if (codeOf(error) !== 'idempotency_mismatch') {
+    throw !error.data?.recorded ? error : new Error(`Refused: ${reason({ ...payment, error })}.`)
+  }
+  await read('payment.get', { id: params.id, ...LINEARIZABLE })
+    .catch((cause) => codeOf(cause) === 'not_found' && foreignIds.add(params.id))
+  throw new Error('This request was not executed, because another one for this payment came '
+    + 'first. Close this dialog, and look at the payment again.')
+})
+
+/** @param {Payment[]} refunds @param {HTMLInputElement} checkbox */
+const earlierRefunds = (refunds, checkbox) => make('div', 'alert warn',
+  ...refunds.slice(0, EARLIER_REFUNDS_SHOWN).map(({ legs, status, time, by }) => make('p', '',
+    total(legs), status === 'pending' ? ' has been waiting for approval since' : ' was refunded at',
+    ` ${moment(time)} UTC${by ? `, sent by ${by}` : ''}.`)),
+  refunds.length > EARLIER_REFUNDS_SHOWN
+    && make('p', '', `The order has ${refunds.length} refunds in all.`),
+  make('label', '', checkbox, 'I want to make a further refund'))
+
+/** @param {Payment} payment @param {object} target names the payment in a request
+ * @param {boolean[]} allowed the legs that the user may refund @returns {Action} */
+function refund(payment, target, allowed) {
+  /** @type {() => { id: string, amounts: string[] }} */
+  let request
+  /** @type {(() => Promise<void>) | null} */
+  let checkUnchanged
+  return { verb: 'Refund', title: 'Refund this payment?',
+    details: async () => {
+      const { id, taken } = await nextId(payment)
+      const { refunds, left } = await refundState(payment, taken)
+      const mine = left.map((amount, index) => allowed[index] ? amount : 0n)
+      if (!mine.some(Boolean)) throw new Error('Nothing is left to refund.')
+      const form = refundForm(payment.legs, mine)
+      const further = make('input', { id: 'further', type: 'checkbox' })
+      request = () => {
+        const amounts = form.amounts().map(String)
+        if (refunds.length > 0 && !further.checked) {
+          throw new Error('This order already has a refund. Tick the box to make a further one.')
+        }
+        return { id, ...target, amounts }
+      }
+      // The id guards against other consoles. This notices refunds that a program has made.
+      checkUnchanged = async () => {
+        const now = await refundState(payment, [])
+        if (now.refunds.some((one) => !refunds.some((known) => known.id === one.id))) {
+          throw new Error('Nothing was sent, because this payment has been refunded in the '
+            + 'meantime. Close this dialog, and look at the payment again.')
+        }
+      }
+      return [make('p', '', make('strong', '', total(payment.legs, (_, index) => mine[index])),
+        ` is left to refund${allowed.every(Boolean) ? '' : ' from your accounts'}.`),
+      refunds.length > 0 && earlierRefunds(refunds, further), ...form.elements]
+    },
+    validate: () => request(),
+    run: async () => {
+      const params = request()
+      await checkUnchanged?.()
+      checkUnchanged = null // a repetition would find its own refund
+      const { status, replayed } = await sendOnce(params, payment)
+      const amount = total(payment.legs, (_, index) => BigInt(params.amounts[index]))
+      return status === 'pending' ? `The refund of ${amount} is waiting for approval.`
+        : replayed ? `The refund of ${amount} was already made. It was paid only once.`
+          : `Refunded ${amount}.`
+    } }
+}
+
+/** @param {Payment} hold @returns {Action} */
+function release(hold) {
+  const params = { id: '', release: hold.id }
+  return { verb: 'Release', title: 'Release this hold?', danger: true,
+    details: async () => {
+      params.id = (await nextId(hold)).id
+      const now = await read('payment.get', { id: hold.id, ...LINEARIZABLE })
+      if (now.status !== 'held') throw new Error(`This hold has ended. It is ${now.status}.`)
+      return [make('p', '', make('strong', '', stillHeld(now)), ' is still held. A release frees '
+        + 'all of it for the payer, and ends the hold.'), table('From|To|=Still held',
+        now.legs.map((leg) => [leg.debit, leg.credit, money(heldOf(leg), leg)]))]
+    },
+    run: async () => {
+      const { legs = [], replayed } = await sendOnce(params, hold)
+      return replayed ? `The hold was already released, which freed ${total(legs)}.`
+        : `Released ${total(legs)}.`
+    } }
+}
+
+/** The buttons that the user may use. A simulation asks the ledger, so no permission is guessed.
+ * @param {Payment} payment @param {AbortSignal} signal */
+export async function reversals(payment, signal) {
+  const { id, kind, status, legs } = payment
+  const isPossible = async (/** @type {object} */ item) => {
+    const page = await read('payment.simulate', { mode: 'independent', items: [item] })
+      .catch((error) => IMPOSSIBLE.includes(error.cause) ? null : Promise.reject(error))
+    return page !== null && !IMPOSSIBLE.includes(page.results[0].error?.data.code ?? '')
+  }
+  const target = { refund: id, ...kind === 'hold' && { all_captures: true } }
+  const isPaid = kind === 'hold' || (status === 'posted' && (!kind || kind === 'capture'))
+  const open = unrefunded(payment).map((amount) => isPaid && amount > 0n)
+  // The payee of some legs, such as a seller without the platform's fee, may refund those.
+  const own = legs.map((leg, index) => open[index] && Boolean(leg.credit_balance))
+  const allowed = open.includes(true) && await isPossible(target) ? legs.map(() => true)
+    : own.includes(true) && `${own}` !== `${open}`
+      && await isPossible({ ...target, amounts: own.map((one) => one ? '1' : '0') }) && own
+  return actionButtons(signal,
+    kind === 'hold' && status === 'held' && await isPossible({ release: id }) && release(payment),
+    allowed && refund(payment, target, allowed))
+}

@@ -1,0 +1,240 @@
+"""The console's volume, its Payments and Access pages, its amounts, and its layout."""
+import datetime
+import json
+import zoneinfo
+
+from backups import prepared
+from chromium import page
+from client import leg, legs_payment, new_id, payment
+from console_steps import BUTTONS, dialog_shows, fill, reload, switch_user, visit
+from harness import case
+from import_files import imported, line, pay, restored
+from restricted_users import logged_in, town, uid, user_params
+
+MARKUP = "<img src=x onerror=alert(1)>"
+NAMES = ("[...document.querySelectorAll('#view tbody tr')]"
+         ".map((row) => row.querySelector('a').textContent).join(' ')")
+# Pages of one event make a small ledger as long to read as a large one.
+SHORT_PAGES = """{ const real = fetch; window.fetch = (path, options) => real(path,
+  !options.body?.includes('event.list') ? options
+    : { ...options, body: options.body.replace(/"limit":\\d+/, '"limit":1') }) }"""
+
+
+def zone_at_noon():
+    """A zone other than UTC whose day does not end during the test."""
+    hours = 12 - datetime.datetime.now(datetime.UTC).hour or 1
+    return f"Etc/GMT{-hours:+}"
+
+
+@case(180)
+async def the_overview_has_each_days_volume_and_marks_what_is_missing(run):
+    zone = zone_at_noon()
+    today = datetime.datetime.now(zoneinfo.ZoneInfo(zone)).replace(
+        hour=0, minute=0, second=0, microsecond=0)
+
+    def at(days, seconds=0):
+        return (today + datetime.timedelta(days, seconds)).astimezone(
+            datetime.UTC).strftime("%FT%TZ")
+
+    def day(days):
+        return (today + datetime.timedelta(days)).date().isoformat()
+    cluster = prepared(run, nodes=1)
+    imported(cluster, [
+        *(line(at(-40), "currency.create", {"code": code, "scale": scale})
+          for code, scale in (("EUR", 2), ("JPY", 0))),
+        *(line(at(-40), "account.open", {"id": name, "currency": code, "overdraft": "unlimited"})
+          for name, code in (("bank", "EUR"), ("shop", "EUR"), ("fees", "EUR"), ("fx", "JPY"),
+                             ("yen", "JPY"))),
+        line(at(-40), "period.set", {"zone": zone}),
+        pay(at(-30, -1), 1, "bank", "shop", 900000), pay(at(-30), 2, "bank", "shop", 50000),
+        pay(at(-9), 3, "fx", "yen", 2**64 + 1),
+        *(pay(at(-2, n), 100 + n, "bank", "shop", 1) for n in range(25)),
+        pay(at(0, -1), 4, "bank", "shop", 700),
+        line(at(0, -1), "payment.create", {"id": uid(5), "refund": uid(4), "amount": "200"}),
+        line(at(0), "payment.create",
+             legs_payment(leg("bank", "shop", 95), leg("bank", "fees", 5))),
+        pay(at(0, 1), 6, "bank", "shop", 4000, hold_seconds=864000)], check=True)
+    client = await restored(run, cluster)
+    async with page(cluster) as show:
+        await show.screen(1366)
+        await show.sees("Today\n1.00 EUR\n1 payment", "509.25 EUR\n28 payments", f"in {zone}",
+                        "Today\n0 JPY", "\u202f551\u202f617 JPY", within="volume")
+        await client.call("payment.create", {"id": new_id(), "capture": uid(6), "amount": "3000"})
+        await show.sees("Today\n31.00 EUR\n2 payments", within="volume")
+        await show.click("#days summary")
+        text = await show.sees(f"{day(-1)}\t2\t2.00 EUR\t9.00 EUR", f"{day(-3)}\t0\t0.00 EUR",
+                               f"{day(-30)}\t1\t0.00 EUR\t500.00 EUR", within="days")
+        assert day(-31) not in text, text
+        await show.click("#days a")
+        await show.until(f"{NAMES} === 'Refund {uid(4)}'")
+
+        await client.call("user.create", user_params("ann", role="admin"))
+        ann = await logged_in(run, cluster, "ann")
+        await ann.call("user.create", user_params("shop"))
+        await ann.call("access.set", {"closed": True})
+        await show(SHORT_PAGES)
+        await switch_user(show, "shop")
+        text = await show.go("#overview", "Today\n30.95 EUR", "at least 9.16 EUR",
+                             f"Payments before {day(-2)} 00:00:09 are not added up")
+        assert "JPY" not in text, text
+        assert await show("document.querySelectorAll('.partial').length") == 29
+        await show.click("#add-up")
+        assert "not added up" not in await show.sees("509.25 EUR\n28 payments", "your accounts")
+        await show.until("!document.querySelector('.partial')")
+        await show.go("#payments?reference=none&status=refused", "No payment that you can see")
+        await visit(show, "#payments", "The search has stopped before the end", "Search further")
+
+
+@case(180)
+async def payments_are_filtered_and_amounts_say_what_they_are(run):
+    cluster, ann, carol = await town(run)
+    await ann.call("cluster.upgrade")
+    await ann.call("account.open", {"id": "carol:bonus", "currency": "EUR"})
+    await ann.call("rule.create", {"id": "large", "debit": "carol", "currency": "EUR", "max": "99",
+                                   "approvers": ["ann"]})
+    await ann.call("rule.create", {"id": "cap", "debit": "shop", "currency": "EUR", "max": "2"})
+    sweep = [{**leg(name, "shop", 30000), "up_to": True} for name in ("carol:bonus", "carol")]
+    for client, one in (
+            (ann, payment("bank", "shop", 5, reference="a-paid")),
+            (carol, payment("carol", "shop", 6, reference="a-held", hold_seconds=600)),
+            (carol, payment("carol", "shop", 7, reference="taken", hold_seconds=600, id=uid(2))),
+            (ann, {"id": new_id(), "capture": uid(2), "amount": "4", "reference": "capture"}),
+            (carol, payment("carol", "shop", 100, reference="approved", id=uid(3))),
+            (carol, payment("carol", "shop", 101, reference="waits")),
+            (carol, legs_payment(*sweep, total="30000", reference="a-sweep", id=uid(4))),
+            (ann, {**payment("carol:bonus", "shop", 800, reference="empty", id=uid(5)),
+                   "up_to": True}),
+            (ann, payment("shop", "bank", 3, reference=MARKUP, id=uid(6))),
+            (ann, legs_payment(leg("bank", "carol", 9), leg("carol", "shop", 9), id=uid(7),
+                               reference="through"))):
+        await client.reply("payment.create", one)
+    await ann.call("payment.approve", {"id": uid(3)})
+    await ann.call("account.list")
+    async with page(cluster, address="#payments") as show:
+        async def lists(query, names):
+            await visit(show, f"#payments?{query}", "Payments")
+            assert await show(NAMES) == names, (query, await show(NAMES))
+        await show.screen(1366)
+        await switch_user(show, "ann")
+        await show.until(f"{NAMES} === " + json.dumps(
+            f"approved through {MARKUP} empty a-sweep waits capture taken a-held a-paid {uid(1)}"))
+        await show.sees("taken\tcaptured", "0.07 EUR\noriginally held", "decided by ann")
+        for query, names in (
+                ("status=held", "a-held"), ("status=captured", "taken"),
+                ("status=pending", "waits"), ("status=held&account=bank", ""),
+                ("status=refused&account=carol:*", "empty a-sweep"),
+                ("sender=carol", "a-sweep waits approved taken a-held"),
+                ("sender=carol&status=posted", "approved"),
+                ("sender=ann&status=posted&account=carol", f"through capture {uid(1)}"),
+                ("reference=a-", "a-held a-paid a-sweep"), ("reference=a-&sender=ann", "a-paid"),
+                ("reference=a-&to=2001-01-01", ""), ("from=2200-01-01", ""),
+                ("from=2001-01-01&account=bank&status=refused", MARKUP)):
+            await lists(query, names)
+        for query, text in (("status=x", "no such status"), ("account=a*b", "Enter an account"),
+                            ("from=2020-01-02&to=2020-01-01", "ends before")):
+            await visit(show, f"#payments?{query}", text)
+        await visit(show, "#payments", "a-paid")
+        await fill(show, "status", "refused")
+        await show.enter("reference", MARKUP[:9])
+        await show.until("location.hash.includes('status=refused')")
+        await reload(show)
+        await show.until(f"{NAMES} === {json.dumps(MARKUP)} && !document.querySelector('img')")
+        assert await show("document.getElementById('reference').value") == MARKUP[:9]
+
+        for number, *texts in (
+                (4, "300.00 EUR requested", "was available in all sources, and 300.00 EUR was"),
+                (5, "Up to 8.00 EUR requested", "nothing was available to sweep"),
+                (6, "(rule cap): 0.02 EUR was left of the limit, and 0.03 EUR was needed"),
+                (7, "0.18 EUR paid, as the sum of 2 legs"), (2, "0.07 EUR originally held")):
+            assert "600.00" not in await visit(show, f"#payment/{uid(number)}", *texts)
+        assert "600.00" not in await visit(show, "#refused", "300.00 EUR", "up to 8.00 EUR")
+        await switch_user(show, "carol")
+        await lists("account=shop&status=posted", "approved through capture")
+        await lists("reference=a-", "a-held a-sweep")
+        await lists("sender=ann", "")
+
+
+@case(180)
+async def access_shows_what_is_left_and_revokes_a_key(run):
+    cluster, ann, carol = await town(run)
+    await ann.call("user.create", user_params("olga", role="operate"))
+    await carol.call("user.create", user_params("carol:bot", role="read"))
+    await carol.call("mandate.create", {"id": "carol:daily", "holder": "carol:bot", "max": "500",
+                                        "debit": "carol", "currency": "EUR", "per": "total"})
+    for name, debit, limit in (("own", "carol", "700"), ("each", "*", "900"), ("far", "x", "1")):
+        await ann.call("rule.create", {"id": name, "debit": debit, "currency": "EUR", "max": limit,
+                                       "per": "total"})
+    bot = await logged_in(run, cluster, "carol:bot")
+    await bot.call("payment.create", payment("carol", "shop", 123))
+    await ann.call("account.list")
+    limits = ("5.00 EUR in total\t3.77 EUR", "7.00 EUR in total\t5.77 EUR", "depends on the")
+    async with page(cluster, address="#access") as show:
+        await show.screen(1366)
+        await switch_user(show, "carol")
+        text = await show.sees("needs the role operate or admin", *limits)
+        assert "far" not in text and await show(BUTTONS) == "", text
+        await show.enter("account", "carol")
+        await show.sees("9.00 EUR in total\t7.77 EUR")
+        await switch_user(show, "olga")
+        await visit(show, "#access", "delegated by carol", "Key 1", *limits)
+        assert await show(BUTTONS) == ""
+        await switch_user(show, "ann")
+        await show.click("tr:has([title=ann]) [name=revoke]")
+        await dialog_shows(show, "You are logged in with this key")
+        await show.click("#confirm")
+        await dialog_shows(show, "administrator")
+        await show.click("#cancel")
+        await visit(show, "#access", "carol:bot")
+        await show.click("tr:has([title='carol:bot']) [name=revoke]")
+        await dialog_shows(show, "Revoke key 1 of carol:bot?")
+        await bot.call("account.list")
+        await show.click("#confirm")
+        await show.sees("Key 1 of carol:bot is revoked", within="notice")
+        await bot.refused("account.list", {}, "key_unknown")
+        await show.until(f"{BUTTONS} === 'revoke,revoke,revoke'")
+
+
+@case(180)
+async def ids_fit_prefixes_have_sums_and_a_phone_shows_content_first(run):
+    cluster, ann, _ = await town(run)
+    long = [f"carol:7f3c9a1e-52b4-4d0e-9c61-0a8b7d3e4f21:wallet-{end}" for end in ("main", "gift")]
+    await ann.call("currency.create", {"code": "JPY", "scale": 0})
+    for name in (*long, *(f"c:{number}" for number in range(210))):
+        await ann.call("account.open", {"id": name, "currency": "EUR"})
+    await ann.call("account.open", {"id": "c:yen", "currency": "JPY"})
+    await ann.call("account.open", {"id": "c:till", "currency": "JPY", "normal": "debit"})
+    for one in (payment("bank", "c:99", 2**64), payment("bank", "c:0", 1),
+                payment("c:till", "c:yen", 7), payment("bank", long[0], 500),
+                payment(*long, 200, reference="R" * 127 + "!")):
+        await ann.call("payment.create", one)
+    await ann.call("period.set", {"zone": "Europe/Berlin"})
+    await ann.call("account.list")
+    clipped = ("[...document.querySelectorAll('.name, .table, html')]"
+               ".filter((one) => one.scrollWidth > one.clientWidth + 1)"
+               ".map((one) => one.innerText)")
+    async with page(cluster, address="#accounts?prefix=c:") as show:
+        await show.screen(1366)
+        await switch_user(show, "ann")
+        await show.sees("210 accounts\n184\u202f467\u202f440\u202f737\u202f095\u202f516.17 EUR",
+                        "1 account\n7 JPY", "1 debit-normal account\n7 JPY", within="sums")
+        await switch_user(show, "carol")
+        await visit(show, "#accounts?prefix=c", "3 accounts\n15.00 EUR", "that you can see", *long)
+        await visit(show, "#payments", "-main", "-gift", "RR\u2026RR", "R!")
+        assert await show(clipped) == []
+        await show.screen(390, height=700)
+        for address, figure in (("#overview", ".card dd"), ("#finance", "td.main"),
+                                ("#payments", "td.main"), ("#accounts", "td.main")):
+            await visit(show, address, "EUR")
+            top = "document.querySelector('{}').getBoundingClientRect().bottom"
+            assert await show(top.format("h1")) < 140, address
+            assert await show(top.format(figure)) < 450, address
+            assert await show(clipped) == [], address
+        await show.sees("\u2026", "-main", "-gift")
+        await show.screen(1366)
+        await show.sees(*long)
+        await show.screen(390)
+        await show.click("#unfold")
+        await show.click("#menu a[href='#payments']")
+        await show.click(".folded summary")
+        await show.enter("account", long[1])
+        await show.until("document.querySelectorAll('#view tbody tr').length === 1")

@@ -1,0 +1,230 @@
+"""Refunds and releases in the console: who is offered them, what is left, and paying only once."""
+from chromium import page
+from client import leg, legs_payment, new_id, payment
+from console_steps import BUTTONS, act, dialog_shows, fill, reload, switch_user, visit
+from harness import case
+from restricted_users import logged_in, town, uid, user_params
+
+# The next payment.create waits in `stalled` until `resume` is called. With `true`, it is then
+# executed but its response is lost.
+STALL = """{ const real = fetch; window.stalled = null; window.fetch = async (path, options) => {
+  if (!/payment.create/.test(options.body)) return real(path, options)
+  window.fetch = real
+  window.stalled = JSON.parse(options.body).params
+  const isLost = await new Promise((done) => { window.resume = done })
+  const response = await real(path, options)
+  if (isLost) throw new TypeError()
+  return response } }"""
+
+
+async def open_refund(show, left, amount=None, further=False):
+    await show.click("button[name=refund]")
+    await dialog_shows(show, f"{left} is left to refund")
+    if amount:
+        await fill(show, "amount", amount)
+    if further:
+        await show.click("#further")
+
+
+async def confirm_stalled(show):
+    await show(STALL)
+    await show.click("#confirm")
+    return await show.until("stalled")
+
+
+async def confirm(show, outcome):
+    """Confirms, and waits until the page has been read again."""
+    await show("window.old = document.querySelector('#view h1'); 0")
+    await show.click("#confirm")
+    await show.sees(outcome, within="notice")
+    await show.until("!old.isConnected")
+
+
+async def close_dialog(show):
+    await show("window.old = document.querySelector('#view h1'); 0")
+    await show.click("#cancel")
+    await show.until("!old.isConnected")
+
+
+@case(180)
+async def a_refund_is_paid_once_whatever_is_repeated(run):
+    cluster, ann, _ = await town(run)
+    await ann.call("payment.create", payment("bank", "shop", 10000, id=uid(2)))
+    await ann.call("account.list")
+
+    async def refunded():
+        return (await ann.call("payment.get", {"id": uid(2)}))["legs"][0].get("refunded")
+    address = f"#payment/{uid(2)}"
+    async with page(cluster, address=address) as show, page(cluster, address=address) as other:
+        await switch_user(show, "ann")
+        await switch_user(other, "ann")
+        await open_refund(show, "100.00 EUR")
+        for text, error in (("", "Enter the amount"), ("0.00", "Enter the amount"),
+                            ("1,00", "must look like 12.00"), ("-1", "must look"),
+                            ("1e2", "must look"), ("0.001", "must look"), (" ", "Enter the amount"),
+                            ("100.01", "Only 100.00")):
+            await fill(show, "amount", text)
+            await show.click("#confirm")
+            await show.until(f"document.querySelector('dialog .bad')?.innerText"
+                             f".replaceAll('\\u00a0', ' ').includes('{error}')")
+        assert await refunded() is None
+
+        # A repeated click, and a response that is lost after the refund was applied.
+        await fill(show, "amount", "1")
+        await confirm_stalled(show)
+        assert await show("document.getElementById('confirm').disabled")
+        await show("resume(true)")
+        await dialog_shows(show, "The outcome is unknown")
+        assert await refunded() == "100"
+        assert await show("document.getElementById('amount').matches(':disabled')")
+        await confirm(show, "1.00 EUR was already made")
+        assert await refunded() == "100"
+
+        # A reload after a lost response. The same steps again must not pay.
+        await open_refund(show, "99.00 EUR", "2", further=True)
+        await confirm_stalled(show)
+        await show("resume(true)")
+        await dialog_shows(show, "The outcome is unknown")
+        await reload(show)
+        await open_refund(show, "97.00 EUR", "2")
+        await show.click("#confirm")
+        await dialog_shows(show, "2.00 EUR was refunded at", "already has a refund")
+        assert await refunded() == "300"
+
+        # A reload while the request is under way. It arrives just before or after its repetition.
+        await show.click("#further")
+        delayed = await confirm_stalled(show)
+        await reload(show)
+        await open_refund(show, "97.00 EUR", "2", further=True)
+        await confirm_stalled(show)
+        await ann.call("payment.create", delayed)
+        await show("resume(false)")
+        await show.sees("2.00 EUR was already made", within="notice")
+        await reload(show)
+        await open_refund(show, "95.00 EUR", "3", further=True)
+        delayed = await confirm_stalled(show)
+        await reload(show)
+        await open_refund(show, "95.00 EUR", "4", further=True)
+        await confirm(show, "Refunded 4.00 EUR")
+        await ann.refused("payment.create", delayed, "idempotency_mismatch")
+        assert await refunded() == "900"
+
+        # Two browsers at the same moment, and a program's refund while the dialog is open.
+        await open_refund(show, "91.00 EUR", "5", further=True)
+        await open_refund(other, "91.00 EUR", "6", further=True)
+        await confirm_stalled(other)
+        await confirm(show, "Refunded 5.00 EUR")
+        await other("resume(false)")
+        await dialog_shows(other, "another one for this payment came first")
+        await open_refund(show, "86.00 EUR", "7", further=True)
+        await ann.call("payment.create", {"id": new_id(), "refund": uid(2), "amount": "700"})
+        await show.click("#confirm")
+        await dialog_shows(show, "refunded in the meantime")
+        assert await refunded() == "2100"
+
+        # A refusal uses up its id, and the next attempt gets another.
+        await close_dialog(show)
+        await ann.call("payment.create", payment("shop", "carol", 7850))
+        await open_refund(show, "79.00 EUR", further=True)
+        await show.click("#everything")
+        await show.click("#confirm")
+        await dialog_shows(show, "0.50 EUR was available, and 79.00 EUR was needed")
+        await ann.call("payment.create", payment("carol", "shop", 7850))
+        await close_dialog(show)
+        await open_refund(show, "79.00 EUR", "79", further=True)
+        await confirm(show, "Refunded 79.00 EUR")
+        assert (await refunded(), await show(BUTTONS)) == ("10000", "")
+
+
+async def divided_like_the_ledger(show, client, number, left, text, amount):
+    await visit(show, f"#payment/{uid(number)}", "Net")
+    item = {"refund": uid(number), "amount": amount}
+    expected = await client.call("payment.simulate", {"mode": "independent", "items": [item]})
+    await open_refund(show, left, text)
+    await confirm(show, f"Refunded {text}")
+    made = (await client.call("payment.list", {"original": uid(number)}))["payments"]
+    assert [[one["amount"] for one in refund["legs"]] for refund in (*made, *expected["results"])
+            ] == 2 * [[one["amount"] for one in made[0]["legs"]]], (made, expected)
+
+
+@case(180)
+async def refunds_and_releases_follow_legs_holds_and_permissions(run):
+    cluster, ann, carol = await town(run)
+    await ann.call("cluster.upgrade")
+    await ann.call("currency.create", {"code": "JPY", "scale": 0})
+    for name, more in (("fees", {}), ("tax", {}), ("yen", {"currency": "JPY"}),
+                       ("fx", {"currency": "JPY", "overdraft": "unlimited"}),
+                       ("carol:gift", {"main": "carol", "pays": "shop", "expires_to": "bank",
+                                       "expires_at": "2200-01-01T00:00:00Z"})):
+        await ann.call("account.open", {"id": name, "currency": "EUR", **more})
+    for name, more in (("shop", {}), ("olga", {"role": "operate"}),
+                       ("audit", {"role": "read", "accounts": ["*"]})):
+        await ann.call("user.create", user_params(name, **more))
+    sale = leg("bank", "shop", 8000), leg("bank", "fees", 840), leg("bank", "tax", 160)
+    for one in (legs_payment(*sale, id=uid(2)), payment("bank", "carol:gift", 70),
+                payment("carol", "shop", 300, id=uid(3), use_expiring=True),
+                legs_payment(leg("bank", "shop", 100), leg("fx", "yen", 170), id=uid(4)),
+                payment("carol", "shop", 500, id=uid(5), hold_seconds=600),
+                {"id": uid(6), "capture": uid(5), "amount": "200", "keep": True},
+                payment("bank", "shop", 100, id=uid(7), hold_seconds=600),
+                {"id": uid(8), "capture": uid(7), "amount": "150", "force": True}):
+        await ann.call("payment.create", one)
+    await ann.call("account.list")
+    async with page(cluster, address=f"#payment/{uid(5)}") as show:
+        for user, buttons in (("carol", ""), ("olga", ""), ("audit", ""),
+                              ("shop", "release,refund"), ("ann", "release,refund")):
+            await switch_user(show, user)
+            await show.sees("3.00 EUR is still held")
+            assert await show(BUTTONS) == buttons, user
+        await divided_like_the_ledger(show, ann, 2, "90.00 EUR", "33.33", "3333")
+        await divided_like_the_ledger(show, ann, 3, "3.00 EUR", "2.50", "250")
+        await visit(show, f"#payment/{uid(4)}", "Net")
+        await open_refund(show, "1.00 EUR + 170 JPY")
+        assert await show("document.getElementById('amount')") is None, "no total of two currencies"
+        await fill(show, "amount-1", "17")
+        await confirm(show, "Refunded 0.00 EUR + 17 JPY")
+        await visit(show, f"#payment/{uid(7)}", "Beyond the hold")
+        assert await show(BUTTONS) == "refund"
+        await open_refund(show, "1.50 EUR", "1.2")
+        await confirm(show, "Refunded 1.20 EUR")
+        await visit(show, f"#payment/{uid(8)}", "Beyond the hold")
+        await open_refund(show, "0.30 EUR")  # the refund of the hold counts for its capture
+        await dialog_shows(show, "1.20 EUR was refunded")
+        await show.click("#cancel")
+
+        await switch_user(show, "shop")
+        await visit(show, f"#payment/{uid(2)}", "Net")
+        await open_refund(show, "50.37 EUR", "0.37", further=True)
+        await dialog_shows(show, "from your accounts")
+        # The payer can take the next id with a payment that the shop does not see.
+        taken = await confirm_stalled(show)
+        await carol.call("payment.create", payment("carol", "tax", 1, id=taken["id"]))
+        await show("resume(false)")
+        await dialog_shows(show, "was not executed")
+        await close_dialog(show)
+        await open_refund(show, "50.37 EUR", "0.37", further=True)
+        await confirm(show, "Refunded 0.37 EUR")
+
+        await ann.call("rule.create", {"id": "large", "debit": "shop", "currency": "EUR",
+                                       "max": "10", "approvers": ["audit"]})
+        await visit(show, f"#payment/{uid(6)}", "Net")
+        await open_refund(show, "2.00 EUR", "0.60")
+        await confirm(show, "0.60 EUR is waiting for approval")
+        await visit(show, f"#payment/{uid(5)}", "Net")
+        await open_refund(show, "1.40 EUR")
+        await dialog_shows(show, "0.60 EUR has been waiting for approval")
+        await show.click("#cancel")
+        await show.click("button[name=release]")
+        await dialog_shows(show, "3.00 EUR is still held")
+        await confirm_stalled(show)
+        await show("resume(true)")
+        await dialog_shows(show, "The outcome is unknown")
+        await confirm(show, "already released, which freed 3.00 EUR")
+        assert await show(BUTTONS) == "refund"
+        assert (await ann.call("account.get", {"id": "carol"}))["held"] == "0"
+
+        shop = await logged_in(run, cluster, "shop")
+        await ann.call("payment.create", payment("bank", "shop", 9, id=uid(9), hold_seconds=600))
+        await shop.call("account.list")
+        await visit(show, f"#payment/{uid(9)}", "is still held")
+        await act(show, "release", "Released 0.09 EUR")
