@@ -65,7 +65,8 @@ class Tigerbeetle:
         return read_report(self.space.call(
             self.program, "benchmark", self.addresses, f"--clients={load.clients}",
             f"--account-count={load.accounts}", f"--transfer-batch-count={load.payments}",
-            f"--transfer-count={count}", "--query-count=0", "--id-order=tbid", timeout_s=300))
+            f"--transfer-count={count}", "--query-count=0", "--id-order=tbid",
+            *([] if load.history else ["--no-history"]), timeout_s=300))
 
     def run(self, load: Workload) -> Result:
         """The generator takes a count and no duration, so the last rate sets the count."""
