@@ -53,7 +53,7 @@ static const char *const USAGE =
     "      add the node's new records to a backup; run it on the node's machine\n"
     "  payledgerd check --config FILE --node N [--full]\n"
     "  payledgerd check --from DIR [--full]\n"
-    "      verify a stopped node's ledger, or a backup, without changing it;\n"
+    "      verify a stopped node's ledger, or a backup, without changing its data;\n"
     "      --full also rebuilds the ledger from its journal and compares the two\n"
     "\n"
     "upgrade and compact (see docs/operations/upgrade.md):\n"
