@@ -58,20 +58,26 @@ const struct method method_account_get = {
 
 /* ---- lists ---------------------------------------------------------------------------------- */
 
-enum { LIST_LIMIT, LIST_CURSOR, LIST_MIN_SEQ };
+enum { LIST_LIMIT, LIST_CURSOR, LIST_MIN_SEQ, TOTALS_BEFORE = LIST_MIN_SEQ + 2 };
 
 static const struct field_spec list_specs[] = {
     {"limit", TYPE_LIMIT, false, "rows per page; default 100"},
     {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
     FIELDS_READ_MODE,
+    {"before", TYPE_TIME, false, "also return the debits posted before this quarter of an hour"},
 };
+static_assert(ARRAY_COUNT(list_specs) == TOTALS_BEFORE + 1, "only the totals have the last one");
 
 static enum code list_parse(const struct value *params, enum query_kind kind, struct call *call,
                             struct failure *failure)
 {
-    struct fields fields =
-        fields_read(params, list_specs, ARRAY_COUNT(list_specs), PARENT_NONE, failure);
+    const uint32_t count = kind == QUERY_TOTALS ? ARRAY_COUNT(list_specs) : TOTALS_BEFORE;
+    struct fields fields = fields_read(params, list_specs, count, PARENT_NONE, failure);
     call_set_query(call, kind);
+    if (kind == QUERY_TOTALS) {
+        call->query.has_before = fields_has(&fields, TOTALS_BEFORE);
+        fields_slot_time(&fields, TOTALS_BEFORE, &call->query.before_ns);
+    }
     /* Totals without limit and cursor are complete, in one answer: the query's limit is 0. */
     int64_t limit =
         kind == QUERY_TOTALS && !fields_has(&fields, LIST_CURSOR) ? 0 : LIST_ITEMS_DEFAULT;
@@ -193,7 +199,7 @@ const struct method method_currency_list = {
     .summary = "Lists currencies, page by page",
     .parse = currency_list_parse,
     .params = list_specs,
-    .params_count = ARRAY_COUNT(list_specs),
+    .params_count = TOTALS_BEFORE,
     .results = currency_list_results,
     .results_count = ARRAY_COUNT(currency_list_results),
 };
@@ -218,7 +224,7 @@ const struct method method_user_list = {
     .summary = "Lists users with their API keys, page by page",
     .parse = user_list_parse,
     .params = list_specs,
-    .params_count = ARRAY_COUNT(list_specs),
+    .params_count = TOTALS_BEFORE,
     .results = user_list_results,
     .results_count = ARRAY_COUNT(user_list_results),
 };

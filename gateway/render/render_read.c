@@ -8,6 +8,7 @@
 #include "gateway/methods/payment_conditions.h"
 #include "gateway/render/render_parts.h"
 #include "ledger/api/query.h"
+#include "ledger/model/codec.h"
 
 #include <stdio.h>
 
@@ -320,8 +321,9 @@ static bool totals_write(struct json_writer *writer, const struct query *query,
         if (currency_shown_read(reader, &view) != STATUS_OK) {
             return false;
         }
+        const struct u192 before = query->has_before ? read_u192(reader) : (struct u192){0};
         json_object_open(writer);
-        total_json(writer, &view);
+        total_json(writer, &view, query->has_before ? &before : NULL);
         json_object_close(writer);
     }
     json_array_close(writer);

@@ -72,6 +72,9 @@ struct query {
     bool effective;
     int64_t effective_from_ns, effective_before_ns;
     uint32_t cursor_slot; /* of such a statement, with `cursor` */
+    /* TOTALS: also the debits that were posted before this time, which starts a slot. */
+    bool has_before;
+    int64_t before_ns;
     /* Lists, TOTALS: 1..LIST_ITEMS_MAX; an answer of many bytes ends earlier. TOTALS, 0: all. */
     uint32_t limit;
     uint64_t cursor; /* the same: 0 from the start; else what an earlier answer gave */
@@ -125,7 +128,7 @@ enum unreached { UNREACHED_NONE, UNREACHED_FROM, UNREACHED_TO, UNREACHED_CLOSE }
  *   (plus filters_count where its viewer has SIGHT_ALONE; the caller veils for these viewers);
  *   then the event_cursor where it goes on. The head's cursor is the seq that was looked at last;
  *   with the newest first 0 where there are no more;
- *   TOTALS, CURRENCY_LIST: currency_shown; USER_LIST: user_shown;
+ *   TOTALS, CURRENCY_LIST: currency_shown, with `has_before` then a u192; USER_LIST: user_shown;
  *   SIMULATE: outcomes, each accepted one with its payment;
  *   SUM: the scale and a struct sum, which is complete if the head's cursor is 0;
  *   MANDATE_LIST, RULE_LIST: rule_shown; INFO, DIGEST: none (the head says it all).

@@ -34,6 +34,7 @@ enum table {
     TABLE_DIGEST_MARKS,
     TABLE_CREDITS,
     TABLE_EXPIRIES,
+    TABLE_TURNOVERS,
     TABLE_COUNT,
     /* The store keeps parts of the tables above in these. Only ledger/storage/ uses them. */
     TABLE_ID_RUNS = TABLE_COUNT,
@@ -143,6 +144,7 @@ enum status scrub_account_event(struct scrub *scrub, const struct store_row *row
                                 const void *value);
 enum status scrub_account_due(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_account_date(struct scrub *scrub, const struct store_row *row, const void *value);
+enum status scrub_turnover(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_held(struct scrub *scrub);
 enum status scrub_user(struct scrub *scrub, const struct store_row *row, const void *value);
 enum status scrub_user_id(struct scrub *scrub, const struct store_row *row, const void *value);

@@ -48,7 +48,8 @@ struct currency {
     uint32_t number; /* dense, from 1 */
     char code[CURRENCY_CODE_BYTES_MAX + 1];
     uint8_t scale;
-    uint64_t seq; /* of its creation */
+    uint32_t noted_slot; /* not stored: saves a look-up in table `turnovers`; 0: unknown */
+    uint64_t seq;        /* of its creation */
     uint64_t term;
     int64_t time_ns;
     /* Totals over all accounts of the currency. */

@@ -5,7 +5,8 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
-#include "ledger/dates/dates.h"
+#include "ledger/dates/turnover.h"
+#include "ledger/model/codec.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/record.h"
 
@@ -82,7 +83,7 @@ static enum status account_add(struct run *run, uint64_t number)
 static enum status currency_add(struct run *run, uint32_t number)
 {
     struct currency currency;
-    const enum status status = store_referred(store_currency(run->txn, number, &currency));
+    enum status status = store_referred(store_currency(run->txn, number, &currency));
     if (status != STATUS_OK) {
         return status;
     }
@@ -90,7 +91,12 @@ static enum status currency_add(struct run *run, uint32_t number)
     currency_shown_of(&currency, &view);
     sight_veil_currency(run->viewer, &view);
     run_add(run, &(struct found){.kind = FOUND_CURRENCY, .currency = &view});
-    return STATUS_OK;
+    if (run->query->has_before) {
+        struct u192 sum = {0};
+        status = turnover_before(run->txn, &currency, run->query->before_ns, &sum);
+        write_u192(run->answer, sum);
+    }
+    return status;
 }
 
 /* Who has none of its accounts, an approver for one, need not have seen what it follows. */

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "ledger/dates/turnover.h"
 #include "ledger/model/history.h"
 #include "ledger/rules/approval.h"
 #include "ledger/rules/cards/excess.h"
@@ -561,6 +562,7 @@ void payment_create_effect(struct view *view, const struct command *command,
         state_account_put(view, &plan->accounts[i]);
     }
     for (uint32_t i = 0; i < plan->currencies_count; i++) {
+        turnover_note(view, &plan->currencies[i], decision->time_ns);
         state_currency_put(view, &plan->currencies[i]);
     }
     decision->sides_count = 2 * payment->legs_count;

@@ -1,11 +1,11 @@
 /*
  * The table `account_dates`: each record owns its rows, and each row equals the row before it plus
  * the record's amount. The end of the pass finds rows without an owner by their number.
- * Also the period settings and the digest marks.
+ * Also the period settings, the digest marks and the turnovers.
  */
 #include "ledger/scrub/scrub_internal.h"
 
-#include "ledger/dates/dates.h"
+#include "ledger/dates/turnover.h"
 #include "ledger/model/commands.h"
 #include "ledger/read/past.h"
 
@@ -78,4 +78,23 @@ enum status scrub_digest_mark(struct scrub *scrub, const struct store_row *row, 
     return status == STATUS_OK && times_ns[0] != times_ns[1]
                ? scrub_wrong(scrub, row, "it belongs to another log entry")
                : status;
+}
+
+/* Only a rebuild from the journal can show that the sum is exact, or that a row is missing. */
+enum status scrub_turnover(struct scrub *scrub, const struct store_row *row, const void *value)
+{
+    const uint64_t number = number_of(row->key) >> TURNOVER_SLOT_BITS;
+    if (number == 0 || number > scrub->now.currencies_count) {
+        return scrub_wrong(scrub, row, "its currency does not exist");
+    }
+    struct currency currency;
+    const enum status status =
+        store_referred(store_currency(scrub->txn, (uint32_t)number, &currency));
+    if (status != STATUS_OK) {
+        return status;
+    }
+    const struct u192 since =
+        u192_sum(currency.debits_posted, u192_negated(*(const struct u192 *)value));
+    return (int64_t)since.words[2] < 0 ? scrub_wrong(scrub, row, "it exceeds the currency's total")
+                                       : STATUS_OK;
 }

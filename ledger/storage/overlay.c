@@ -21,6 +21,8 @@ enum {
     OVERLAY_ERASURES_MAX = 1024,
     /* A payment can delete one key for each of its accounts, and put another. */
     OVERLAY_EXPIRIES_MAX = 2 * OVERLAY_KEYS_MAX,
+    /* An entry has one time, and so at most one row for each currency. */
+    OVERLAY_TURNOVERS_MAX = (ENTRIES_IN_FLIGHT_MAX + 1) * CURRENCIES_MAX,
     /* A chunk may stay open at both ends, and a record that does not fit leaves room behind. */
     OVERLAY_CHUNKS_MAX =
         (ENTRIES_IN_FLIGHT_MAX + 2) * 2 * (ENTRY_RECORDS_BYTES_MAX / ARENA_CHUNK_BYTES) +
@@ -217,6 +219,7 @@ static void overlay_reset_view(struct overlay *overlay, struct view *base)
 static uint32_t held_max(enum table table)
 {
     return table == TABLE_EXPIRIES                              ? OVERLAY_EXPIRIES_MAX
+           : table == TABLE_TURNOVERS                           ? OVERLAY_TURNOVERS_MAX
            : table == TABLE_ACCOUNTS || table == TABLE_COUNTERS ? OVERLAY_KEYS_MAX
                                                                 : OVERLAY_COMMANDS_MAX;
 }

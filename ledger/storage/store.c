@@ -20,7 +20,7 @@ static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "keys are little-endian
 
 enum { STORE_FORMAT_VERSION = 14 + NEXT_FORMATS };
 /* An older file lacks a new table, and would be reported as corrupt. */
-static_assert(STORE_TABLE_COUNT == 33, "a new table needs a store format that no release has");
+static_assert(STORE_TABLE_COUNT == 34, "a new table needs a store format that no release has");
 enum { STORE_FILE_MODE = 0600, NEEDS_BYTES = 80, PAGE_BYTES = 4096 };
 
 struct store_sizes store_sizes = {.small_run_keys = KEY_SMALL_RUN_KEYS,

@@ -680,6 +680,8 @@ type Total struct {
 	CreditsHeld *Amount `json:"credits_held"`
 	// Accounts: number of accounts
 	Accounts int64 `json:"accounts"`
+	// PostedBefore: sum of the debits posted before the time `before`
+	PostedBefore *Amount `json:"posted_before,omitempty"`
 }
 
 // Sums is the summed balances of the accounts with one normal side.
@@ -1014,8 +1016,8 @@ type Mandate struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation
-	ChangedSeq int64 `json:"changed_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	ChangedSeq int64 `json:"changed_seq,omitempty"`
 }
 
 // Rule is a spending limit on accounts, above which payments are refused or need approval.
@@ -1054,8 +1056,8 @@ type Rule struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation
-	ChangedSeq int64 `json:"changed_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// CountsForced: true: it counts forced payments and captures, but never refuses or delays them
 	CountsForced bool `json:"counts_forced,omitempty"`
 	// CountsAllTiers: true: it counts payments in every tier, and refuses only in its own
@@ -1644,8 +1646,8 @@ type MandateCreateResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation
-	ChangedSeq int64 `json:"changed_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1688,8 +1690,8 @@ type MandateEndResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation
-	ChangedSeq int64 `json:"changed_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1737,8 +1739,8 @@ type RuleCreateResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation
-	ChangedSeq int64 `json:"changed_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// CountsForced: true: it counts forced payments and captures, but never refuses or delays them
 	CountsForced bool `json:"counts_forced,omitempty"`
 	// CountsAllTiers: true: it counts payments in every tier, and refuses only in its own
@@ -1789,8 +1791,8 @@ type RuleEndResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation
-	ChangedSeq int64 `json:"changed_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// CountsForced: true: it counts forced payments and captures, but never refuses or delays them
 	CountsForced bool `json:"counts_forced,omitempty"`
 	// CountsAllTiers: true: it counts payments in every tier, and refuses only in its own
@@ -1880,8 +1882,8 @@ type MandateUpdateResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation
-	ChangedSeq int64 `json:"changed_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1929,8 +1931,8 @@ type RuleUpdateResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation
-	ChangedSeq int64 `json:"changed_seq"`
+	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// CountsForced: true: it counts forced payments and captures, but never refuses or delays them
 	CountsForced bool `json:"counts_forced,omitempty"`
 	// CountsAllTiers: true: it counts payments in every tier, and refuses only in its own
@@ -3340,6 +3342,21 @@ type LedgerTotalsParams struct {
 	MinSeq int64 `json:"min_seq,omitempty"`
 	// Stale: read this node's local state, which may be stale
 	Stale bool `json:"stale,omitempty"`
+	// Before: also return the debits posted before this quarter of an hour
+	Before time.Time `json:"before,omitempty"`
+}
+
+// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
+func (p LedgerTotalsParams) MarshalJSON() ([]byte, error) {
+	return marshal(p.wire())
+}
+
+func (p LedgerTotalsParams) wire() any {
+	type plain LedgerTotalsParams
+	return struct {
+		plain
+		Before any `json:"before,omitempty"`
+	}{plain(p), unlessZero(p.Before)}
 }
 
 // LedgerInfoParams has the parameters of ledger.info. Returns the numbers of accounts, payments and

@@ -555,6 +555,7 @@ class LedgerMethods:
         cursor: str | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
+        before: str | datetime | None = None,
         timeout: float | None = None,
     ) -> AsyncListing[t.Total, t.LedgerTotalsResult]:
         """Returns the sums over all accounts for each currency, paged only if limit or cursor is
@@ -565,10 +566,12 @@ class LedgerMethods:
             cursor: cursor from the previous page; null: first page
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
+            before: also return the debits posted before this quarter of an hour
         """
         fields = present(
             [],
-            {"limit": limit, "cursor": cursor, "min_seq": min_seq, "stale": stale})
+            {"limit": limit, "cursor": cursor, "min_seq": min_seq, "stale": stale,
+             "before": before})
         result: AsyncListing[t.Total, t.LedgerTotalsResult]
         result = self._client._list("ledger.totals", "totals", fields, timeout)
         return result

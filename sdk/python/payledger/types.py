@@ -240,7 +240,7 @@ class Currency(_Currency, total=False):
     accounts: int
 
 
-class Total(TypedDict):
+class _Total(TypedDict):
     #: code of the currency
     currency: str
     #: decimals of its minor unit
@@ -255,6 +255,11 @@ class Total(TypedDict):
     credits_held: int
     #: number of accounts
     accounts: int
+
+
+class Total(_Total, total=False):
+    #: sum of the debits posted before the time `before`
+    posted_before: int
 
 
 class Sums(TypedDict):
@@ -575,8 +580,6 @@ class _Mandate(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
-    #: seq of its latest update, or of its creation
-    changed_seq: int
 
 
 class Mandate(_Mandate, total=False):
@@ -592,6 +595,8 @@ class Mandate(_Mandate, total=False):
     restores_unapproved: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
+    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    changed_seq: int
 
 
 class _Rule(TypedDict):
@@ -611,8 +616,6 @@ class _Rule(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
-    #: seq of its latest update, or of its creation
-    changed_seq: int
 
 
 class Rule(_Rule, total=False):
@@ -634,6 +637,8 @@ class Rule(_Rule, total=False):
     available: int
     #: rule.list with account: when the limit resets; null: never
     resets_at: str | None
+    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    changed_seq: int
     #: true: it counts forced payments and captures, but never refuses or delays them
     counts_forced: bool
     #: true: it counts payments in every tier, and refuses only in its own
@@ -1749,8 +1754,6 @@ class _MandateCreateResult(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
-    #: seq of its latest update, or of its creation
-    changed_seq: int
     #: sequence number
     seq: int
     #: Raft term
@@ -1774,6 +1777,8 @@ class MandateCreateResult(_MandateCreateResult, total=False):
     restores_unapproved: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
+    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    changed_seq: int
 
 
 class _MandateEndResult(TypedDict):
@@ -1795,8 +1800,6 @@ class _MandateEndResult(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
-    #: seq of its latest update, or of its creation
-    changed_seq: int
     #: sequence number
     seq: int
     #: Raft term
@@ -1820,6 +1823,8 @@ class MandateEndResult(_MandateEndResult, total=False):
     restores_unapproved: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
+    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    changed_seq: int
 
 
 class _RuleCreateResult(TypedDict):
@@ -1839,8 +1844,6 @@ class _RuleCreateResult(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
-    #: seq of its latest update, or of its creation
-    changed_seq: int
     #: sequence number
     seq: int
     #: Raft term
@@ -1870,6 +1873,8 @@ class RuleCreateResult(_RuleCreateResult, total=False):
     available: int
     #: rule.list with account: when the limit resets; null: never
     resets_at: str | None
+    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    changed_seq: int
     #: true: it counts forced payments and captures, but never refuses or delays them
     counts_forced: bool
     #: true: it counts payments in every tier, and refuses only in its own
@@ -1893,8 +1898,6 @@ class _RuleEndResult(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
-    #: seq of its latest update, or of its creation
-    changed_seq: int
     #: sequence number
     seq: int
     #: Raft term
@@ -1924,6 +1927,8 @@ class RuleEndResult(_RuleEndResult, total=False):
     available: int
     #: rule.list with account: when the limit resets; null: never
     resets_at: str | None
+    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    changed_seq: int
     #: true: it counts forced payments and captures, but never refuses or delays them
     counts_forced: bool
     #: true: it counts payments in every tier, and refuses only in its own
@@ -1990,8 +1995,6 @@ class _MandateUpdateResult(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
-    #: seq of its latest update, or of its creation
-    changed_seq: int
     #: sequence number
     seq: int
     #: Raft term
@@ -2015,6 +2018,8 @@ class MandateUpdateResult(_MandateUpdateResult, total=False):
     restores_unapproved: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
+    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    changed_seq: int
 
 
 class _RuleUpdateResult(TypedDict):
@@ -2034,8 +2039,6 @@ class _RuleUpdateResult(TypedDict):
     ended: bool
     #: seq of its creation
     created_seq: int
-    #: seq of its latest update, or of its creation
-    changed_seq: int
     #: sequence number
     seq: int
     #: Raft term
@@ -2065,6 +2068,8 @@ class RuleUpdateResult(_RuleUpdateResult, total=False):
     available: int
     #: rule.list with account: when the limit resets; null: never
     resets_at: str | None
+    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    changed_seq: int
     #: true: it counts forced payments and captures, but never refuses or delays them
     counts_forced: bool
     #: true: it counts payments in every tier, and refuses only in its own

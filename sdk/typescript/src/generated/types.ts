@@ -221,6 +221,8 @@ export interface Total {
   credits_held: bigint
   /** number of accounts */
   accounts: number
+  /** sum of the debits posted before the time `before` */
+  posted_before?: bigint
 }
 
 export interface Sums {
@@ -540,8 +542,8 @@ export interface Mandate {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation */
-  changed_seq: number
+  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  changed_seq?: number
 }
 
 export interface Rule {
@@ -579,8 +581,8 @@ export interface Rule {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation */
-  changed_seq: number
+  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  changed_seq?: number
   /** true: it counts forced payments and captures, but never refuses or delays them */
   counts_forced?: boolean
   /** true: it counts payments in every tier, and refuses only in its own */
@@ -1614,8 +1616,8 @@ export interface MandateCreateResult {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation */
-  changed_seq: number
+  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  changed_seq?: number
   /** sequence number */
   seq: number
   /** Raft term */
@@ -1657,8 +1659,8 @@ export interface MandateEndResult {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation */
-  changed_seq: number
+  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  changed_seq?: number
   /** sequence number */
   seq: number
   /** Raft term */
@@ -1704,8 +1706,8 @@ export interface RuleCreateResult {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation */
-  changed_seq: number
+  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  changed_seq?: number
   /** true: it counts forced payments and captures, but never refuses or delays them */
   counts_forced?: boolean
   /** true: it counts payments in every tier, and refuses only in its own */
@@ -1755,8 +1757,8 @@ export interface RuleEndResult {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation */
-  changed_seq: number
+  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  changed_seq?: number
   /** true: it counts forced payments and captures, but never refuses or delays them */
   counts_forced?: boolean
   /** true: it counts payments in every tier, and refuses only in its own */
@@ -1840,8 +1842,8 @@ export interface MandateUpdateResult {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation */
-  changed_seq: number
+  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  changed_seq?: number
   /** sequence number */
   seq: number
   /** Raft term */
@@ -1887,8 +1889,8 @@ export interface RuleUpdateResult {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation */
-  changed_seq: number
+  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  changed_seq?: number
   /** true: it counts forced payments and captures, but never refuses or delays them */
   counts_forced?: boolean
   /** true: it counts payments in every tier, and refuses only in its own */
@@ -2957,6 +2959,8 @@ export interface LedgerTotalsParams {
   min_seq?: number | undefined
   /** read this node's local state, which may be stale */
   stale?: boolean | undefined
+  /** also return the debits posted before this quarter of an hour */
+  before?: string | Date | undefined
 }
 
 export interface LedgerInfoParams {

@@ -46,7 +46,8 @@ static size_t bytes_used;
 /* Which rows there are is said by nobody else, or by the store itself. */
 static bool is_guarded(enum table table)
 {
-    return table != TABLE_META && table != TABLE_DIGESTS && table != TABLE_DIGEST_MARKS;
+    return table != TABLE_META && table != TABLE_DIGESTS && table != TABLE_DIGEST_MARKS &&
+           table != TABLE_TURNOVERS;
 }
 
 static struct text keep(struct text text)

@@ -3,6 +3,7 @@ package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Instant;
 import payledger.Params;
 
 /** The parameters of ledger.totals. */
@@ -40,6 +41,12 @@ public final class LedgerTotalsParams extends Params {
   /** Read this node's local state, which may be stale. */
   public LedgerTotalsParams stale(boolean value) {
     set("stale", value);
+    return this;
+  }
+
+  /** Also return the debits posted before this quarter of an hour. */
+  public LedgerTotalsParams before(Instant value) {
+    set("before", value);
     return this;
   }
 }

@@ -26,7 +26,7 @@ import java.time.Instant;
  * @param resetsAt when the limit resets; null: never
  * @param ended true: it is no longer active
  * @param createdSeq seq of its creation
- * @param changedSeq seq of its latest update, or of its creation
+ * @param changedSeq seq of its latest update, or of its creation; releases before 0.5.0 omit it
  * @param seq sequence number
  * @param term Raft term
  * @param time ledger time
@@ -48,7 +48,7 @@ public record MandateUpdateResult(
     @JsonProperty("resets_at") @JsonInclude Instant resetsAt,
     @JsonProperty("ended") boolean ended,
     @JsonProperty("created_seq") long createdSeq,
-    @JsonProperty("changed_seq") long changedSeq,
+    @JsonProperty("changed_seq") Long changedSeq,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
     @JsonProperty("time") Instant time,

@@ -14,6 +14,7 @@ import java.math.BigInteger;
  * @param debitsHeld sum of all debits on hold
  * @param creditsHeld sum of all credits on hold
  * @param accounts number of accounts
+ * @param postedBefore sum of the debits posted before the time `before`
  */
 public record Total(
     @JsonProperty("currency") String currency,
@@ -22,4 +23,11 @@ public record Total(
     @JsonProperty("credits_posted") BigInteger creditsPosted,
     @JsonProperty("debits_held") BigInteger debitsHeld,
     @JsonProperty("credits_held") BigInteger creditsHeld,
-    @JsonProperty("accounts") long accounts) {}
+    @JsonProperty("accounts") long accounts,
+    @JsonProperty("posted_before") BigInteger postedBefore) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public Total(String currency, int scale, BigInteger debitsPosted, BigInteger creditsPosted,
+      BigInteger debitsHeld, BigInteger creditsHeld, long accounts) {
+    this(currency, scale, debitsPosted, creditsPosted, debitsHeld, creditsHeld, accounts, null);
+  }
+}
