@@ -33,13 +33,11 @@ function limitNames(box) {
 
 /** Lets a cut name grow into the space that is free in its cell. @param {HTMLElement[]} names */
 function useFreeSpace(names) {
-  const content = new Range()
   const widths = names.filter((name) => shareOf(name) < 1).map((name) => {
     const cell = name.closest('td') ?? name
     const { paddingLeft, paddingRight } = getComputedStyle(cell)
-    content.selectNodeContents(cell)
     const free = widthOf(cell) - parseFloat(paddingLeft) - parseFloat(paddingRight)
-      - content.getBoundingClientRect().width
+      - widthOf(cell.firstElementChild)
     const sharing = [...cell.querySelectorAll('.name')].filter((one) => shareOf(one) < 1).length
     return { name, pixels: widthOf(name) + Math.max(0, Math.floor(free / sharing)) }
   })
