@@ -150,7 +150,7 @@ export function volumeSection(signal) {
   const charts = new Map()
   let [busy, due, isFirst] = [false, true, true]
   const more = make('button', { id: 'add-up', hidden: true, onclick: () => {
-    due = true
+    due = true // during a poll, the next one does it
     refresh()
   } }, 'Add up more')
 
@@ -169,8 +169,9 @@ export function volumeSection(signal) {
     days.hidden = charts.size === 0
   }
 
-  async function addUp() {
-    if (due) await loadBooks()
+  /** @param {boolean} isAsked by the visit or the button, and not just by the clock */
+  async function addUp(isAsked) {
+    if (isAsked) await loadBooks()
     const zone = booksZone()
     // The accounts of a restricted key can change, so its sums are not kept between visits.
     if (lastTally?.zone !== zone || (isFirst && lastTally.login !== session.identity)
@@ -183,24 +184,28 @@ export function volumeSection(signal) {
     }
     const tally = lastTally
     isFirst = false
-    let pages = !due ? VOLUME_POLL_PAGES_MAX
+    let pages = !isAsked ? VOLUME_POLL_PAGES_MAX
       : session.full ? VOLUME_PAGES_MAX : VOLUME_PAGES_RESTRICTED_MAX
-    if (due) update(state, make('p', 'soft loading', 'Adding up\u2026'))
-    if (due || !tally.behind) while (await addPage(tally, 'newer', signal) && --pages > 0);
+    if (isAsked) update(state, make('p', 'soft loading', 'Adding up\u2026'))
+    if (isAsked || !tally.behind) while (await addPage(tally, 'newer', signal) && --pages > 0);
     else tally.now = nowOr(tally.now)
-    while (due && tally.older && pages-- > 0 && await addPage(tally, 'older', signal)) draw(tally)
-    draw(tally)
+    for (draw(tally); isAsked && tally.older && pages > 0; pages--) {
+      await addPage(tally, 'older', signal)
+      draw(tally)
+    }
     const gaps = tallyGaps(tally)
     update(state, gaps ? make('p', 'alert warn', `Payments ${gaps} are not added up yet.`)
       : charts.size === 0 && note(`No money moved today or in the previous ${VOLUME_DAYS} days.`))
     more.hidden = !gaps
-    due = false
   }
 
   async function refresh() {
     if (busy) return
-    busy = more.disabled = true
-    await addUp().catch((error) => {
+    const isAsked = more.disabled = due
+    busy = true
+    due = false
+    await addUp(isAsked).catch((error) => {
+      due ||= isAsked
       if (codeOf(error) === 'cursor_foreign') [lastTally, due] = [null, true] // after a restore
       update(state, make('p', 'alert warn', 'These figures may be out of date.'), failure(error))
     })

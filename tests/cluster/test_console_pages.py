@@ -81,6 +81,11 @@ async def the_overview_has_each_days_volume_and_marks_what_is_missing(run):
         await show.click("#add-up")
         assert "not added up" not in await show.sees("509.25 EUR\n28 payments", "your accounts")
         await show.until("!document.querySelector('.partial')")
+        await ann.call("payment.batch", {"mode": "atomic",
+                                         "items": [payment("bank", "shop", 1) for _ in range(9)]})
+        await show.sees("Today\nat least 30.99 EUR", "Payments after")
+        await show.click("#add-up")
+        await show.sees("Today\n31.04 EUR\n11 payments")
         await show.go("#payments?reference=none&status=refused", "No payment that you can see")
         await visit(show, "#payments", "The search has stopped before the end", "Search further")
 
