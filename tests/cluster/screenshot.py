@@ -99,7 +99,7 @@ async def main(path):
             await show.command("Emulation.setScrollbarsHidden", {"hidden": True})
             await show.sees("any one node may fail", within="summary")
             await show.sees("Previous 30 days", "Live", "order-")
-            await show.until("!document.querySelector('.loading, .partial')")
+            await show.until("!document.querySelector('.loading')")
             await capture(show, path)
         await client.close()
     finally:

@@ -123,7 +123,7 @@ async def each_key_is_shown_what_it_may_see(run):
             await show.sees(f"{user} ({role})", within="user")
             await show.sees("+10.00 EUR")
             if user.startswith("carol"):
-                text = await show.go("#overview", "Available", "posted", "to your accounts")
+                text = await show.go("#overview", "Available", "posted", "daily volume needs")
                 assert "secret" not in text and "shop" not in text, text
                 await show.go(f"#payment/{uid(1)}", "not visible")
                 await show.go("#account/shop", "or your API key may not see it")

@@ -27,7 +27,7 @@ def zone_at_noon():
 
 
 @case(180)
-async def the_overview_has_each_days_volume_and_marks_what_is_missing(run):
+async def the_overview_has_each_days_volume_in_the_zone_of_the_books(run):
     zone = zone_at_noon()
     today = datetime.datetime.now(zoneinfo.ZoneInfo(zone)).replace(
         hour=0, minute=0, second=0, microsecond=0)
@@ -57,14 +57,22 @@ async def the_overview_has_each_days_volume_and_marks_what_is_missing(run):
     client = await restored(run, cluster)
     async with page(cluster) as show:
         await show.screen(1366)
-        await show.sees("Today\n1.00 EUR\n1 payment", "509.25 EUR\n28 payments", f"in {zone}",
+        await show.sees("Today\n1.00 EUR", "Previous 30 days\n509.25 EUR", f"in {zone}",
                         "Today\n0 JPY", "\u202f551\u202f617 JPY", within="volume")
         await client.call("payment.create", {"id": new_id(), "capture": uid(6), "amount": "3000"})
-        await show.sees("Today\n31.00 EUR\n2 payments", within="volume")
+        await show.sees("Today\n31.00 EUR", "509.25 EUR", within="volume")
         await show.click("#days summary")
-        text = await show.sees(f"{day(-1)}\t2\t2.00 EUR\t9.00 EUR", f"{day(-3)}\t0\t0.00 EUR",
-                               f"{day(-30)}\t1\t0.00 EUR\t500.00 EUR", within="days")
+        text = await show.sees(f"{day(-1)}\t9.00 EUR", f"{day(-2)}\t0.25 EUR",
+                               f"{day(-3)}\t0.00 EUR", f"{day(-30)}\t500.00 EUR", within="days")
         assert day(-31) not in text, text
+        # Two idle days pass. Then the browser's clock is behind that of the ledger.
+        await show("window.now = Date.now; Date.now = () => now() + 2 * 864e5; 0")
+        await show.sees("Today\n0.00 EUR", "days\n40.25 EUR", f"{day(0)}\t31.00 EUR",
+                        f"{day(1)}\t0.00 EUR", within="volume")
+        await show("Date.now = () => now() - 2 * 864e5; 0")
+        await visit(show, "#overview", "Today\n31.00 EUR", "days\n509.25 EUR")
+        await show("Date.now = now; 0")
+        await show.click("#days summary")
         await show.click("#days a")
         await show.until(f"{NAMES} === 'Refund {uid(4)}'")
 
@@ -74,18 +82,8 @@ async def the_overview_has_each_days_volume_and_marks_what_is_missing(run):
         await ann.call("access.set", {"closed": True})
         await show(SHORT_PAGES)
         await switch_user(show, "shop")
-        text = await show.go("#overview", "Today\n30.95 EUR", "at least 9.16 EUR",
-                             f"Payments before {day(-2)} 00:00:09 are not added up")
-        assert "JPY" not in text, text
-        assert await show("document.querySelectorAll('.partial').length") == 29
-        await show.click("#add-up")
-        assert "not added up" not in await show.sees("509.25 EUR\n28 payments", "your accounts")
-        await show.until("!document.querySelector('.partial')")
-        await ann.call("payment.batch", {"mode": "atomic",
-                                         "items": [payment("bank", "shop", 1) for _ in range(9)]})
-        await show.sees("Today\nat least 30.99 EUR", "Payments after")
-        await show.click("#add-up")
-        await show.sees("Today\n31.04 EUR\n11 payments")
+        text = await show.go("#overview", "daily volume needs read access", "Your accounts", "EUR")
+        assert "JPY" not in text and "Today" not in text, text
         await show.go("#payments?reference=none&status=refused", "No payment that you can see")
         await visit(show, "#payments", "The search has stopped before the end", "Search further")
 
@@ -226,9 +224,10 @@ async def ids_fit_prefixes_have_sums_and_a_phone_shows_content_first(run):
         await visit(show, "#accounts?prefix=c", "3 accounts\n15.00 EUR", "that you can see", *long)
         await visit(show, "#payments", "-main", "-gift", "RR\u2026RR", "R!")
         assert await show(clipped) == []
+        await switch_user(show, "ann")
         await show.screen(390, height=700)
         for address, figure in (("#overview", ".card dd"), ("#finance", "td.main"),
-                                ("#payments", "td.main"), ("#accounts", "td.main")):
+                                ("#payments", "td.main"), ("#accounts?prefix=carol", "td.main")):
             await visit(show, address, "EUR")
             top = "document.querySelector('{}').getBoundingClientRect().bottom"
             assert await show(top.format("h1")) < 140, address
