@@ -273,6 +273,17 @@ static bool is_expiry_id(const struct old_row *row)
     return row->table == TABLE_PAYMENT_IDS && (uint8_t)row->key.data[6] >> 4 == 8;
 }
 
+/* A key of `expiries` is deleted while its account is empty, and can be written again. */
+static bool is_back(const struct old_row *row)
+{
+    for (uint32_t i = 0; row->now.size == 0 && i < rows->count; i++) {
+        if (compare(rows, i, row->table, row->key) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void old_rows_are_found(const struct rows *list)
 {
     uint32_t tries[TABLE_COUNT][COMMAND_KINDS][2 + USER_EVENTS_NARROWED] = {{{0}}};
@@ -281,7 +292,7 @@ static void old_rows_are_found(const struct rows *list)
         const bool of_user =
             row->table == TABLE_ACCOUNT_EVENTS && account_event_is_of_user(row->key);
         const int sort = of_user ? 1 + ((uint8_t)row->key.data[1] >> 6) : row->before.size > 0;
-        if (is_guarded(row->table) && !is_expiry_id(row) &&
+        if (is_guarded(row->table) && !is_expiry_id(row) && !is_back(row) &&
             tries[row->table][row->kind][sort]++ < TRIES) {
             check_found(row, row->before,
                         row->now.size == 0      ? "it had deleted"
