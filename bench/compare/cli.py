@@ -108,6 +108,8 @@ def paired(options, command):
             makers[pairs.OTHER] = lambda: postgres.Postgres(space)
         elif options.what == "tigerbeetle":
             makers[pairs.OTHER] = lambda: tigerbeetle.Tigerbeetle(space, options.program)
+            makers[pairs.NO_HISTORY] = lambda: tigerbeetle.Tigerbeetle(space, options.program,
+                                                                       history=False)
         elif options.against:
             makers[pairs.OTHER] = lambda: payledger.Payledger(space, options.against, label="other",
                                                               client=options.build)

@@ -93,17 +93,12 @@ BESIDE_POSTGRES = (
     *READ_LOADS,
 )
 
-WITH_HISTORY = (
+BESIDE_TIGERBEETLE = (
     Load("alone", "1 client", "small", pool(1, LEADER)),
     Load("batch", "4 clients, batches of 1,000", "small", dataclasses.replace(FULL, payments=1000)),
     Load("full", "4 clients, batches of 8,189", "small", FULL),
     Load("million", "the same on 1,000,000 accounts", "large",
          dataclasses.replace(FULL, accounts=MILLION)),
-)
-BESIDE_TIGERBEETLE = (
-    *WITH_HISTORY,
-    *(Load(f"{load.name}-no-history", f"no history: {load.what}", f"{load.group}, no history",
-           dataclasses.replace(load.workload, history=False)) for load in WITH_HISTORY),
 )
 
 NETWORK = (

@@ -11,7 +11,7 @@ from . import figures, loads, report, rounds, workspace
 from .drivers import Result
 from .loads import Load
 
-OURS, OTHER = "ours", "other"
+OURS, OTHER, NO_HISTORY = "ours", "other", "no history"
 RIVALS = {"postgres": "PostgreSQL", "tigerbeetle": "TigerBeetle"}
 SETTLE_S = 0.2
 LOGGED = ("rate", "p50", "p99", "written")
@@ -34,9 +34,9 @@ def side(content: Result, load: Load, which: str, name: str) -> list[float | Non
             if (row["name"], row["side"]) == (load.name, which)]
 
 
-def ratios(content: Result, load: Load, name: str) -> list[float]:
+def ratios(content: Result, load: Load, name: str, other: str = OTHER) -> list[float]:
     """Ours divided by the other side, for each complete pair."""
-    each = map(figures.ratio, side(content, load, OURS, name), side(content, load, OTHER, name))
+    each = map(figures.ratio, side(content, load, OURS, name), side(content, load, other, name))
     return [one for one in each if one is not None]
 
 
@@ -108,19 +108,28 @@ def network_text(content: Result) -> str:
 
 
 def rival_text(content: Result) -> str:
-    def ratio(load: Load) -> str:
-        rates = ratios(content, load, "rate")
-        return "{} ({} to {})".format(*map(figures.ratio_text, (
-            figures.median(rates), min(rates, default=None), max(rates, default=None))))
+    """`published` lists the loads whose own figures are in another table."""
+    def beside(load: Load, other: str) -> list[str]:
+        rates = ratios(content, load, "rate", other)
+        return [*_cells(content, load, other, ("rate",)),
+                "{} ({} to {})".format(*map(figures.ratio_text, (
+                    figures.median(rates), min(rates, default=None), max(rates, default=None))))]
 
-    def both(load: Load, name: str) -> list[str]:
-        return [*_cells(content, load, OURS, (name,)), *_cells(content, load, OTHER, (name,))]
+    def ours(load: Load, name: str) -> str:
+        is_published = load.name in content.get("published", ())
+        return "above" if is_published else _cells(content, load, OURS, (name,))[0]
 
     rival = RIVALS[content["kind"]]
+    others = {OTHER: rival}
+    if any(row["side"] == NO_HISTORY for row in content["rounds"]):
+        others[NO_HISTORY] = "without history"
     return report.page(
-        content, ["load", "payledger/s", f"{rival}/s", "ratio (range)", "payledger p99 ms",
-                  f"{rival} p99 ms"],
-        [[load.what, *both(load, "rate"), ratio(load), *both(load, "p99")]
+        content, ["load", "payledger/s",
+                  *(head for name in others.values() for head in (f"{name}/s", "ratio (range)")),
+                  "payledger p99 ms", *(f"{name} p99 ms" for name in others.values())],
+        [[load.what, ours(load, "rate"),
+          *(cell for other in others for cell in beside(load, other)), ours(load, "p99"),
+          *(_cells(content, load, other, ("p99",))[0] for other in others)]
          for load in _measured(content)])
 
 

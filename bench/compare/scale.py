@@ -123,8 +123,7 @@ def text(content: Result) -> str:
         return [what, figures.ratio_text(small[name]), figures.ratio_text(large[name])]
 
     rows = [
-        row("orders per second", "rate"),
-        ["rate kept, median of the pairs, %", "", f"{content['rate_kept'] * 100:.0f}"],
+        ["rate of orders kept, median of the pairs, %", "", f"{content['rate_kept'] * 100:.0f}"],
         row("a node's memory without mapped files, MiB", "memory"),
         row("a node's ledger file, MB", "disk"),
         *(row(f"a quiet account's {name}, ms", name) for name in READS),

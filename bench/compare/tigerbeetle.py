@@ -25,9 +25,10 @@ def read_report(text: str) -> Result:
 
 
 class Tigerbeetle:
-    name = "tigerbeetle"
-
-    def __init__(self, space: workspace.Workspace, program: str) -> None:
+    def __init__(self, space: workspace.Workspace, program: str, history: bool = True) -> None:
+        """history: its accounts keep their past balances, as payledger's always do."""
+        self.name = "tigerbeetle" if history else "tigerbeetle-no-history"
+        self.options = [] if history else ["--no-history"]
         if not os.access(program, os.X_OK):
             raise workspace.Failed(f"--program {program}: no such program")
         self.space = space
@@ -65,8 +66,8 @@ class Tigerbeetle:
         return read_report(self.space.call(
             self.program, "benchmark", self.addresses, f"--clients={load.clients}",
             f"--account-count={load.accounts}", f"--transfer-batch-count={load.payments}",
-            f"--transfer-count={count}", "--query-count=0", "--id-order=tbid",
-            *([] if load.history else ["--no-history"]), timeout_s=300))
+            f"--transfer-count={count}", "--query-count=0", "--id-order=tbid", *self.options,
+            timeout_s=300))
 
     def run(self, load: Workload) -> Result:
         """The generator takes a count and no duration, so the last rate sets the count."""

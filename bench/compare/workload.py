@@ -19,7 +19,6 @@ class Workload:
     rate: int = 0  # open loop, payments/s; 0: closed loop
     ids: str = "v7"  # v7, random
     shape: str = "plain"  # plain, order
-    history: bool = True  # TigerBeetle's accounts keep their past balances, as payledger's do
     more: tuple = ()  # further options, of payledger's bench only
 
     def mix(self) -> tuple[int, int]:
