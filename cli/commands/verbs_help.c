@@ -68,20 +68,36 @@ static struct {
                 {"new", "create"},  {"show", "get"},   {"get", "show"},  {"ls", "list"},
                 {"revoke", "end"},  {"delete", "end"}, {"remove", "end"}};
 
-/* These are permanent or stop a node, so a slip must not lead to them. */
-static const char *const drastic[] = {
-    "key end",        "mandate end",     "rule end",    "erase",      "pki revoke",
-    "cluster remove", "cluster upgrade", "access open", "refund-all", "capture-all"};
-
-static bool is_drastic(const struct verb *verb)
-{
-    for (uint32_t i = 0; i < ARRAY_COUNT(drastic); i++) {
-        if (strcmp(verb->name, drastic[i]) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
+/*
+ * The commands that a slip may lead to. They change nothing, because `refunds ORDER` is one letter
+ * from a refund. `tried` are other names for them.
+ */
+enum { TRIED_MAX = 4 };
+static const struct {
+    const char *name;
+    const char *tried[TRIED_MAX + 1];
+} suggested[] = {
+    {"payment get", {"refunds", "captures", "refunded", "captured"}},
+    {"payment list", {"payments"}},
+    {"holds", {"reservations"}},
+    {"account get", {"balance"}},
+    {"account list", {"accounts", "balances"}},
+    {"currency list", {"currencies"}},
+    {"history"},
+    {"statement"},
+    {"totals"},
+    {"trial-balance"},
+    {"events"},
+    {"period show", {"periods", "period closed"}},
+    {"waiting", {"pending", "approvals", "approval"}},
+    {"mandate list", {"mandates", "mandate show"}},
+    {"rule list", {"rules", "limits", "rule show"}},
+    {"whoami"},
+    {"user list", {"users", "keys", "key list"}},
+    {"status", {"health", "cluster status"}},
+    {"cluster clients"},
+    {"cluster clock"},
+};
 
 void verb_synonym(char **words, int count)
 {
@@ -111,15 +127,29 @@ static bool word_is_near(const char *given, struct text known)
     return nearest.hint[0] != '\0' && (nearest.edits <= 1 || known.size > strlen("update"));
 }
 
-/* Word by word, because `key revoke` is near to `pki revoke` as a whole, but is no slip for it. */
-static bool verb_is_near(const struct verb *verb, const char *first, const char *second)
+/* Word by word, because `role list` is a slip for `rule list`, but `file list` is none. */
+static bool verb_is_near(const char *name, const char *first, const char *second)
 {
-    const char *space = strchr(verb->name, ' ');
+    const char *space = strchr(name, ' ');
     if (space == NULL) {
         return true;
     }
     return second != NULL && word_is_near(second, text_of(space + 1)) &&
-           word_is_near(first, (struct text){verb->name, (size_t)(space - verb->name)});
+           word_is_near(first, (struct text){name, (size_t)(space - name)});
+}
+
+/* Lists the commands of a group such as `account`, also if its name is mistyped. */
+static bool group_print(FILE *out, const char *first)
+{
+    for (uint32_t i = 0; i < ARRAY_COUNT(suggested); i++) {
+        const struct text word = {suggested[i].name, strcspn(suggested[i].name, " ")};
+        if (word.data[word.size] == ' ' && word_is_near(first, word)) {
+            char group[COMMAND_NAME_BYTES];
+            (void)snprintf(group, sizeof(group), "%.*s", (int)word.size, word.data);
+            return summaries_print(out, group);
+        }
+    }
+    return false;
 }
 
 void verb_unknown(FILE *out, const char *first, const char *second)
@@ -128,18 +158,24 @@ void verb_unknown(FILE *out, const char *first, const char *second)
     (void)snprintf(both, sizeof(both), "%s%s%s", first, second != NULL ? " " : "",
                    second != NULL ? second : "");
     struct nearest nearest = {.edits = 0};
-    struct command_verb made;
-    const struct verb *verb = NULL;
-    for (uint32_t i = 0; (verb = verb_at(i, &made)) != NULL; i++) {
-        nearest.given = text_of(strchr(verb->name, ' ') != NULL ? both : first);
-        if (!is_drastic(verb) && verb_is_near(verb, first, second)) {
-            nearest_offer(&nearest, verb->name);
+    for (uint32_t i = 0; i < ARRAY_COUNT(suggested); i++) {
+        const char *name = suggested[i].name;
+        nearest.given = text_of(strchr(name, ' ') != NULL ? both : first);
+        bool is_meant = verb_is_near(name, first, second);
+        for (const char *const *tried = suggested[i].tried; *tried != NULL; tried++) {
+            if (strcmp(*tried, first) == 0 || strcmp(*tried, both) == 0) {
+                nearest.given = text_of(name);
+                is_meant = true;
+            }
+        }
+        if (is_meant) {
+            nearest_offer(&nearest, name);
         }
     }
     (void)fputs("payledger: unknown command '", out);
     escape_message(out, text_of(both));
     (void)fprintf(out, "'%s\n", nearest.hint);
-    if (!summaries_print(out, first)) {
+    if (!summaries_print(out, first) && !group_print(out, first)) {
         (void)fputs("payledger help lists all commands\n", out);
     }
 }

@@ -42,13 +42,16 @@ async def mistyped_methods_and_fields(run):
 @case()
 async def mistyped_commands_and_options(run):
     cluster = run.cluster()
-    for words, meant in ((("staus",), "status"), (("refnd", "order-1"), "refund"),
+    for words, meant in ((("staus",), "status"), (("refunds", "order-1"), "payment get"),
+                         (("key", "list"), "user list"), (("approval", "list"), "waiting"),
                          (("accounts", "list"), "account list"), (("help", "histroy"), "history"),
                          (("pay", "--refrence=1"), "--reference"), (("totals", "--jsn"), "--json")):
         assert f"did you mean '{meant}'?" in usage_error(cluster, *words)
-    assert "payledger account open" in usage_error(cluster, "account", "make")
+    for words in (("account", "make"), ("acount", "open")):
+        assert "payledger account open" in usage_error(cluster, *words)
     for words in ("frobnicate", "node revoke", "key and", "pki revok", "eraes", "access create",
-                  "account delete", "account dilate", "user remove", "refund-al"):
+                  "account delete", "account dilate", "user remove", "refund-al", "refnd",
+                  "approved", "rejected", "reset", "released", "reverse", "account clone"):
         assert "did you mean" not in usage_error(cluster, *words.split()), words
     for tried, meant in (("key revoke", "key end"), ("account create", "account open"),
                          ("user add", "user create"), ("account show", "account get"),
