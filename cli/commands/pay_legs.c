@@ -45,12 +45,19 @@ static bool account_take(struct given *given, char separator, struct text *accou
 static enum client_exit amount_take(const struct given *given, struct text currency, u128 *amount)
 {
     uint8_t scale = 0;
+    struct text number = given->rest;
+    struct text typed;
+    char rooms[2][CURRENCY_CODE_BYTES_MAX];
+    if (money_split(given->rest, &number, &typed) &&
+        !text_equal(currency_upper(typed, rooms[0]), currency_upper(currency, rooms[1]))) {
+        return console_usage(given->console, "%s '%.80s': must be an amount in %.*s", given->option,
+                             given->value, (int)currency.size, currency.data);
+    }
     const enum client_exit end = console_scale(given->console, currency, &scale);
     if (end != CLIENT_DONE) {
         return end;
     }
-    const enum amount_error error =
-        amount_typed(given->rest, scale, AMOUNT_MARK_USUALLY_POINT, amount);
+    const enum amount_error error = amount_typed(number, scale, AMOUNT_MARK_USUALLY_POINT, amount);
     return error == AMOUNT_OK ? CLIENT_DONE : given_fail(given, amount_error_text(error));
 }
 

@@ -321,11 +321,11 @@ async def the_command_line_has_all_of_it(run):
                     "--if-max", f"{alice}=0")
     assert money("50.99") in swept.stdout, swept.stdout
     both = cli.run("pay", alice, shop, money(9), "--leg", f"{fees},{shop},{money(9)}",
-                   "--total", "1.25").stdout
+                   "--total", money("1.25")).stdout
     assert money("0.00") in both and money("1.25") in both, both
     for options in (["--split", f"{fees}=100%"], ["--split", f"{fees}=1%", "--up-to"],
                     ["--split", fees], ["--leg", "a,b"], ["--if-entries", f"{fees}=1"],
-                    ["--total", "2"]):
+                    ["--total", "2"], ["--total", "0.50 JPY"]):
         cli.run("pay", alice, shop, money(1), *options, status=USAGE)
     path = os.path.join(cli.cluster.dir, fresh("sweep"))
     line = {"legs": [leg(shop, alice, 5, currency=cli.currency, up_to=True)]}
