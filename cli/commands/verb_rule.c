@@ -528,6 +528,11 @@ enum client_exit mandate_create_run(struct console *console)
         }
         return end;
     }
+    if (!args_has(&console->args, "--per")) {
+        (void)fprintf(console->errors,
+                      "warning: without %s, this mandate limits no sum of payments\n",
+                      args_has(&console->args, "--max") ? "--per" : "--max");
+    }
     if (others > 0) {
         (void)fprintf(console->errors,
                       "%s has %u more, and a payment must satisfy every mandate that covers it: "

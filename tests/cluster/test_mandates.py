@@ -260,4 +260,8 @@ async def what_binds_nothing_is_not_called_done(run):
             (("mandate", "create", "olga", *DAILY), "cannot pay")):
         said = pay_tool(cluster, *words).stderr
         assert note in said and said.count("note:") == 1, (words, said)
-    assert "note" not in pay_tool(cluster, "mandate", "create", "app", *DAILY).stderr
+    said = pay_tool(cluster, "mandate", "create", "app", *DAILY).stderr
+    assert "note" not in said and "warning" not in said, said
+    for name, more, missing in (("any", (), "--max"), ("each", ("--max", "1.00 EUR"), "--per")):
+        said = pay_tool(cluster, "mandate", "create", name, "--debit", "carol", *more).stderr
+        assert f"warning: without {missing}, this mandate limits no sum" in said, said
