@@ -1,6 +1,6 @@
 // The Access page: users with their keys, mandates and rules, with what is left of each limit.
 import { actionButtons } from './actions.js'
-import { codeOf, read, session, write } from './api.js'
+import { LINEARIZABLE, codeOf, read, session, write } from './api.js'
 import { badge, facts, heading, idText, link, make, note, paged, part, section } from './dom.js'
 import { counted, learnCurrencies, limitText, moment, money } from './format.js'
 /** @import { Action } from './actions.js' */
@@ -56,7 +56,7 @@ const leftOf = ({ available, resets_at: resets, per, currency }) =>
       : resets && make('small', '', `resets ${moment(resets).slice(0, 16)} UTC`))
 
 /** @param {AbortSignal} signal */
-const mandatesList = (signal) => paged('mandate.list', {}, signal, {
+const mandatesList = (signal) => paged('mandate.list', LINEARIZABLE, signal, {
   heads: 'Mandate|Holder|From|To|>Limit|=Left', empty: 'There are no mandates that you can see.',
   rows: async ({ mandates, seq, time }) => {
     await learnCurrencies(mandates.map((one) => one.currency), seq)
@@ -73,7 +73,8 @@ async function leftOfRule(rule) {
   if (rule.available !== undefined) return leftOf(rule)
   if (rule.per === 'payment') return leftOf({ ...rule, available: rule.max })
   if (rule.debit.endsWith('*')) return make('span', 'soft', 'depends on the account')
-  const page = await read('rule.list', { account: rule.debit, limit: RULES_PAGE_ROWS })
+  const page = await read('rule.list',
+    { account: rule.debit, limit: RULES_PAGE_ROWS, ...LINEARIZABLE })
     .catch((error) => codeOf(error) === 'not_found' ? null : Promise.reject(error))
   const counts = page?.rules.find((one) => one.id === rule.id)
   return counts ? leftOf(counts)
@@ -82,7 +83,7 @@ async function leftOfRule(rule) {
 
 /** @param {string} account @param {AbortSignal} signal */
 const rulesList = (account, signal) => paged('rule.list',
-  { account: account || null, limit: RULES_PAGE_ROWS }, signal, {
+  { account: account || null, limit: RULES_PAGE_ROWS, ...LINEARIZABLE }, signal, {
     heads: 'Rule|From|To|Above the limit|>Limit|=Left',
     empty: account ? 'No rule limits this account.' : 'There are no rules that you can see.',
     rows: async ({ rules, seq }) => {

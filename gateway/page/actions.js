@@ -10,9 +10,12 @@ import { money, reason, total } from './format.js'
 const CONFIRM_DELAY_MS = 600
 /** The node forbids frames too, but a proxy may drop that header. */
 const FRAMED = window.top !== window
+const UNSETTLED = 'An earlier attempt had an unknown outcome. It may have taken effect, or may '
+  + 'still arrive.'
 
 /** `validate` throws if the user must correct the input. `run` returns the sentence that reports
- * the outcome.
+ * the outcome. An error of `run` is `settled` if no attempt can take effect, and `repeatable` if
+ * another attempt can then succeed.
  * @typedef {{ verb: string, title: string, danger?: boolean,
  *   details: () => Child[] | Promise<Child[]>, validate?: () => unknown,
  *   run: () => Promise<string> }} Action */
@@ -28,7 +31,7 @@ function askToConfirm({ verb, title, danger, details, validate, run }, signal) {
     make('div', 'buttons', cancel, button))
   const { key } = session
   const report = (/** @type {Child} */ what) => key === session.key && update(byId('notice'), what)
-  let sent = false
+  let [sent, isUnsettled] = [false, false]
   button.onclick = async (event) => {
     if (!event.isTrusted) return
     try {
@@ -44,11 +47,16 @@ function askToConfirm({ verb, title, danger, details, validate, run }, signal) {
       if (dialog.isConnected) dialog.close()
       else session.dispatchEvent(new Event('changed'))
     } catch (error) {
-      if (!dialog.isConnected) return report(`${title} ${/** @type {Error} */ (error).message}`)
-      update(state, failure(error, true))
+      const { message, settled, repeatable }
+        = /** @type {Error & { settled?: boolean, repeatable?: boolean }} */ (error)
+      const isUnknown = codeOf(error) === 'unknown'
+      isUnsettled = isUnknown || (isUnsettled && !settled)
+      const warning = isUnsettled && !isUnknown ? UNSETTLED : ''
+      if (!dialog.isConnected) return report(`${title} ${warning} ${message}`)
+      update(state, warning && make('p', 'alert warn', warning), failure(error, true))
       update(button, 'Try again')
       button.disabled = false
-      button.hidden = codeOf(error) !== 'unknown'
+      button.hidden = !isUnsettled && !repeatable
     }
   }
   dialog.onclose = () => {

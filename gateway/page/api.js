@@ -7,6 +7,8 @@ const ATTEMPTS_MAX = 5 // of a request that meets a rate limit
 const FRESH_MS = 3000 // after a write, reads wait until they include it
 const SCAN_MS_MAX = 5000
 const SCAN_PAGES_RESTRICTED_MAX = 8 // such a user may have a rate limit
+/** Makes a read linearizable. A stale read of an idle ledger has the time of the last write. */
+export const LINEARIZABLE = { stale: null }
 export const SILENT = 'No response from this node. Try another node.'
 
 /** `full` is whether the key sees all accounts. The session dispatches `rejected` on HTTP 401, and
@@ -50,7 +52,7 @@ async function call(method, params) {
     if (!error) return result
     if (error.data.code !== 'overloaded' || attempt === ATTEMPTS_MAX) {
       throw Object.assign(new Error(error.message, { cause: error.data.code }),
-        { final: !error.data.retryable, data: error.data })
+        { final: !error.data.retryable, settled: error.data.recorded, data: error.data })
     }
     await sleep(1000 * attempt)
   }

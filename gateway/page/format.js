@@ -89,6 +89,9 @@ export const capital = (/** @type {string} */ text) => text.charAt(0).toUpperCas
 
 /** Why a payment was refused, with amounts in major units. @param {Payment} payment */
 export function reason({ error, total: exact }) {
+  if (error?.data.recorded === false) {
+    return `${error.message}. This is not final: the same payment may have posted since`
+  }
   if (!error || error.data.needed === undefined || error.data.available === undefined) {
     return error?.message ?? ''
   }

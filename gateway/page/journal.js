@@ -5,7 +5,7 @@ import { addresses, choices, dateInput, dayOf, midnight, zoned, zoneOf,
   zoneSelect } from './calendar.js'
 import { folded, heading, idText, make, paged, part, section } from './dom.js'
 import { capital, moment } from './format.js'
-import { nameOrder, paymentRow, paymentRows } from './payments.js'
+import { LATEST_OWNER, nameOrder, paymentRow, paymentRows } from './payments.js'
 /** @import { Child, Payment, Route } from './types.js' */
 /** @typedef {Record<'account' | 'reference' | 'status' | 'sender' | 'from' | 'to' | 'zone',
  *   string>} Filter */
@@ -81,7 +81,7 @@ function journalLists(filter, signal) {
   const none = `No payment${session.full ? '' : ' that you can see'} matches.`
   const about = (/** @type {string} */ text) => make('p', 'about', text)
   if (reference && status !== 'refused') { // the index of references has no refused payments
-    return [about('In the order of their references.'),
+    return [about(`In the order of their references. ${LATEST_OWNER}`),
       fromIndex(filter, { reference_prefix: reference }, signal,
         status ? none : 'No accepted payment matches.'),
       !status && section('Refused payments',

@@ -7,14 +7,18 @@ import { capital, learnScales, moment, money, reason, total } from './format.js'
 /** @import { Child, Payment } from './types.js' */
 
 export const PAYMENT_HEADS = 'Payment|Status|From|To|=Amount|>Time (UTC)'
+export const LATEST_OWNER = 'Only the latest payment with each reference is listed. To find a '
+  + 'released or expired hold whose reference was used again, look in its account.'
 
 /** Whether it is a raise that added no money. @param {Partial<Payment>} payment */
 export const onlyExtends = ({ status, legs = [] }) =>
   status === 'raised' && legs.every((leg) => leg.amount === '0')
 export const kindOf = (/** @type {Partial<Payment>} */ one) =>
   onlyExtends(one) ? 'extension' : one.kind === 'lower' ? 'reduction' : one.kind
-export const statusOf = (/** @type {Payment} */ one) =>
-  badge(onlyExtends(one) ? 'extended' : one.status, one.status)
+/** A refusal that is not recorded leaves the id free. @param {Payment} one */
+export const statusOf = (one) => one.error?.data.recorded === false
+  ? make('span', '', badge('aborted', 'warn'), make('small', '', 'may have posted since'))
+  : badge(onlyExtends(one) ? 'extended' : one.status, one.status)
 
 /** Names a payment by its reference, and a capture or refund also by its order.
  * @param {Partial<Payment> & { id: string }} one */

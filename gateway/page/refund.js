@@ -6,7 +6,7 @@
 // dialog, or has the same id, and then the ledger executes only one of the two. Nothing is stored
 // in the browser.
 import { actionButtons } from './actions.js'
-import { codeOf, read, write } from './api.js'
+import { LINEARIZABLE, codeOf, read, write } from './api.js'
 import { make, table, update } from './dom.js'
 import { decimal, minorUnits, moment, money, reason, scaleOf, total } from './format.js'
 import { heldOf, stillHeld } from './payments.js'
@@ -14,13 +14,12 @@ import { heldOf, stillHeld } from './payments.js'
 /** @import { Payment } from './types.js' */
 
 const ORDER_PAGES_MAX = 8 // of one list
-const REFUNDED_CAPTURES_MAX = 24 // whose refunds are read; the ledger checks what is left anyway
+const REFUNDED_CAPTURES_MAX = 24 // whose refunds are listed; the others count by their amounts
 const EARLIER_REFUNDS_SHOWN = 3
-const LINEARIZABLE = { stale: null }
 /** Errors of a simulation after which an action is not offered. */
 const IMPOSSIBLE = ['not_allowed', 'payment_not_found', 'original_differs', 'exceeds_original',
   'hold_ended', 'not_supported_yet']
-/** Ids of a sequence that a hidden payment has used. @type {Set<string>} */
+/** Ids of a sequence that an unrelated payment has used. @type {Set<string>} */
 const foreignIds = new Set()
 
 /** All but the last four digits of a version 8 UUID. Pages of different releases must agree on it,
@@ -50,43 +49,71 @@ async function allPayments(params) {
 /** A capture belongs to the order of its hold. @param {Payment} payment */
 const orderIdOf = ({ id, kind, original }) => (kind === 'capture' && original) || id
 
-/** @param {Payment} payment */
-async function nextId(payment) {
+/** The payments that have ids of the order's sequence. @param {Payment} payment */
+const takenIds = (payment) => allPayments({ prefix: sequenceOf(orderIdOf(payment)) })
+
+/** @param {Payment} payment @param {Payment[]} taken as it was when the dialog opened */
+function nextId(payment, taken) {
   const prefix = sequenceOf(orderIdOf(payment))
-  const taken = await allPayments({ prefix })
   const used = new Set([...taken.map((one) => one.id), ...foreignIds])
   const idAt = (/** @type {number} */ index) => prefix + index.toString(16).padStart(4, '0')
   let index = 0
   while (used.has(idAt(index))) index++
-  return { id: idAt(index), taken }
+  return idAt(index)
 }
 
 /** @param {Payment} payment */
 const unrefunded = ({ kind, legs }) => legs.map((leg) =>
   BigInt((kind === 'hold' ? leg.captured : leg.amount) ?? 0) - BigInt(leg.refunded ?? 0))
 
-/** The order's posted and pending refunds, newest first, and what is left of each leg.
+/** The order's posted and pending refunds, newest first, and what is refunded and left of each leg.
+ * With `isCut`, the list of refunds can be incomplete.
  * @param {Payment} payment @param {Payment[]} taken the payments that have ids of the sequence */
 async function refundState(payment, taken) {
   const order = orderIdOf(payment)
   const followers = await allPayments({ original: order })
-  const captures = followers.filter((one) => one.kind === 'capture').map((one) => one.id)
-  const ofCaptures = await Promise.all([...new Set([payment.id, ...captures])]
-    .filter((id) => id !== order).slice(0, REFUNDED_CAPTURES_MAX)
+  const captures = followers.filter((one) => one.kind === 'capture' && one.status === 'posted')
+  const originals = [...new Set([order, payment.id, ...captures.map((one) => one.id)])]
+  const ofCaptures = await Promise.all(originals.slice(1, 1 + REFUNDED_CAPTURES_MAX)
     .map((original) => allPayments({ original })))
   const refunds = [...new Map([...taken, ...followers, ...ofCaptures.flat()]
     .map((one) => [one.id, one])).values()].sort((one, other) => other.seq - one.seq)
     .filter(({ kind, status, original = '' }) => kind === 'refund' && status !== 'refused'
-      && [order, ...captures].includes(original))
-  const [own, whole] = await Promise.all([...new Set([payment.id, order])].map(async (id) => {
-    const now = await read('payment.get', { id, ...LINEARIZABLE })
+      && originals.includes(original))
+  const current = await Promise.all([...new Set([order, payment.id])]
+    .map((id) => read('payment.get', { id, ...LINEARIZABLE })))
+  const [whole, own = whole] = current.map((now) => {
     const waiting = refunds.filter((one) => one.status === 'pending'
-      && (id === order || one.original === id))
+      && (now.id === order || one.original === now.id))
     return unrefunded(now).map((amount, index) =>
       waiting.reduce((rest, one) => rest - BigInt(one.legs[index].amount), amount))
-  }))
-  const left = own.map((amount, index) => whole && whole[index] < amount ? whole[index] : amount)
-  return { refunds, left: left.map((amount) => amount > 0n ? amount : 0n) }
+  })
+  const left = own.map((amount, index) => whole[index] < amount ? whole[index] : amount)
+  // A hold from before feature level 3 does not count the refunds of its captures.
+  const counted = current[0].legs.some((leg) => leg.refunded) ? [current[0]] : captures
+  return { order: current[0], refunds, isCut: originals.length > 1 + REFUNDED_CAPTURES_MAX,
+    refunded: left.map((_, index) =>
+      counted.reduce((sum, { legs }) => sum + BigInt(legs[index].refunded ?? 0), 0n)),
+    left: left.map((amount) => amount > 0n ? amount : 0n) }
+}
+
+/** For each payer that is expiring credit, a warning that a refund may not stay there.
+ * @param {Payment} order @returns {Promise<Map<string, string | false>>} */
+async function expiryWarnings({ legs, use_expiring: usesCredit }) {
+  const warningOf = async (/** @type {string} */ id) => {
+    const account = await read('account.get', { id, ...LINEARIZABLE })
+      .catch((error) => codeOf(error) === 'not_found' ? null : Promise.reject(error))
+    if (!account) { // the last leg is that of the main account
+      return Boolean(usesCredit) && id !== legs.at(-1)?.debit
+        && 'If this credit has expired, the payer does not keep a refund.'
+    }
+    const { expires_at: at, expires_to: to, time } = account
+    return !at ? false : Date.parse(at) <= Date.parse(time)
+      ? `This credit has expired. A refund goes to ${to} at once.`
+      : `This credit expires at ${moment(at)} UTC, and then goes to ${to}.`
+  }
+  return new Map(await Promise.all([...new Set(legs.map((leg) => leg.debit))]
+    .map(async (id) => /** @type {const} */ ([id, await warningOf(id)]))))
 }
 
 /** Divides a total as the ledger does. The dialog can thus show each leg before it is sent.
@@ -108,8 +135,8 @@ function divide(amount, left, inProportion) {
 
 /** A field for each leg, and one for the total where the ledger can divide one. All start empty.
  * `amounts` throws unless they hold a valid refund. @param {Payment['legs']} legs
- * @param {bigint[]} left */
-function refundForm(legs, left) {
+ * @param {bigint[]} left @param {Map<string, string | false>} warnings by payer */
+function refundForm(legs, left, warnings) {
   const field = (/** @type {string} */ id, /** @type {string} */ ariaLabel) =>
     make('input', { id, ariaLabel, inputMode: 'decimal', autocomplete: 'off', maxLength: 60 })
   const open = [...legs.keys()].filter((index) => left[index] > 0n)
@@ -156,29 +183,40 @@ function refundForm(legs, left) {
   }) }, 'All that is left')
   return { amounts, elements: [table('From|Back to|>Left|=Refund', open.map((index) =>
     [legs[index].credit, legs[index].debit, money(left[index], legs[index]), fields[index]])),
+  ...[...warnings].map(([id, text]) => text && open.some((index) => legs[index].debit === id)
+    && make('p', 'alert warn', make('strong', '', id), `: ${text}`)),
   make('div', 'buttons', everything,
     hasTotal && make('label', '', `Total in ${legs[0].currency}`, sum)), outcome] }
 }
 
-/** Sends the request, and explains a used id.
- * @param {{ id: string }} params @param {Payment} payment */
-const sendOnce = (params, payment) => write('payment.create', params).catch(async (error) => {
+/** Sends the request, and explains a used id. @param {{ id: string }} params
+ * @param {Payment} payment @param {string} done such as 'refunded' */
+const sendOnce = (params, payment, done) => write('payment.create', params).catch(async (error) => {
+  const settled = (/** @type {string} */ message, repeatable = false) =>
+    Object.assign(new Error(message), { settled: true, repeatable })
   if (codeOf(error) !== 'idempotency_mismatch') {
-    throw !error.data?.recorded ? error : new Error(`Refused: ${reason({ ...payment, error })}.`)
+    throw !error.settled ? error : settled(`Refused: ${reason({ ...payment, error })}.`)
   }
-  await read('payment.get', { id: params.id, ...LINEARIZABLE })
-    .catch((cause) => codeOf(cause) === 'not_found' && foreignIds.add(params.id))
-  throw new Error('This request was not executed, because another one for this payment came '
-    + 'first. Close this dialog, and look at the payment again.')
+  const isUnrelated = await read('payment.get', { id: params.id, ...LINEARIZABLE })
+    .then((other) => !other.original, (cause) => codeOf(cause) === 'not_found')
+  if (!isUnrelated) {
+    throw settled('This request was not executed, because another one for this payment came '
+      + 'first. Close this dialog, and look at the payment again.')
+  }
+  foreignIds.add(params.id)
+  throw settled(`Nothing was ${done}, because an unrelated payment has the id of this request. `
+    + 'Press "Try again" to use the next id.', true)
 })
 
-/** @param {Payment[]} refunds @param {HTMLInputElement} checkbox */
-const earlierRefunds = (refunds, checkbox) => make('div', 'alert warn',
+/** @param {Awaited<ReturnType<typeof refundState>>} state @param {HTMLInputElement} checkbox */
+const earlierRefunds = ({ order, refunds, refunded, isCut }, checkbox) => make('div', 'alert warn',
   ...refunds.slice(0, EARLIER_REFUNDS_SHOWN).map(({ legs, status, time, by }) => make('p', '',
     total(legs), status === 'pending' ? ' has been waiting for approval since' : ' was refunded at',
     ` ${moment(time)} UTC${by ? `, sent by ${by}` : ''}.`)),
-  refunds.length > EARLIER_REFUNDS_SHOWN
-    && make('p', '', `The order has ${refunds.length} refunds in all.`),
+  isCut ? make('p', '', 'The order has too many captures to list all of its refunds.')
+    : refunds.length > EARLIER_REFUNDS_SHOWN
+      && make('p', '', `The order has ${refunds.length} refunds in all.`),
+  make('p', '', `${total(order.legs, (_, index) => refunded[index])} has been refunded in all.`),
   make('label', '', checkbox, 'I want to make a further refund'))
 
 /** @param {Payment} payment @param {object} target names the payment in a request
@@ -186,41 +224,47 @@ const earlierRefunds = (refunds, checkbox) => make('div', 'alert warn',
 function refund(payment, target, allowed) {
   /** @type {() => { id: string, amounts: string[] }} */
   let request
-  /** @type {(() => Promise<void>) | null} */
+  /** @type {(id: string) => Promise<void>} */
   let checkUnchanged
   return { verb: 'Refund', title: 'Refund this payment?',
     details: async () => {
-      const { id, taken } = await nextId(payment)
-      const { refunds, left } = await refundState(payment, taken)
+      const taken = await takenIds(payment)
+      const state = await refundState(payment, taken)
+      const { refunds, refunded, left } = state
       const mine = left.map((amount, index) => allowed[index] ? amount : 0n)
       if (!mine.some(Boolean)) throw new Error('Nothing is left to refund.')
-      const form = refundForm(payment.legs, mine)
+      const form = refundForm(payment.legs, mine, await expiryWarnings(state.order))
       const further = make('input', { id: 'further', type: 'checkbox' })
+      const hasRefund = refunds.length > 0 || refunded.some(Boolean)
+      const needsTick = hasRefund || state.isCut
       request = () => {
         const amounts = form.amounts().map(String)
-        if (refunds.length > 0 && !further.checked) {
-          throw new Error('This order already has a refund. Tick the box to make a further one.')
+        if (needsTick && !further.checked) {
+          throw new Error(`This order ${hasRefund ? 'already has' : 'may have'} a refund. `
+            + 'Tick the box to make a further one.')
         }
-        return { id, ...target, amounts }
+        return { id: nextId(payment, taken), ...target, amounts }
       }
       // The id guards against other consoles. This notices refunds that a program has made.
-      checkUnchanged = async () => {
+      checkUnchanged = async (id) => {
         const now = await refundState(payment, [])
-        if (now.refunds.some((one) => !refunds.some((known) => known.id === one.id))) {
-          throw new Error('Nothing was sent, because this payment has been refunded in the '
+        const isChanged = `${now.refunded}` !== `${refunded}`
+          || now.refunds.some((one) => !refunds.some((known) => known.id === one.id))
+        // A request whose id is used pays nothing, and its response says what happened.
+        if (isChanged && !(await takenIds(payment)).some((one) => one.id === id)) {
+          throw new Error('This attempt was not sent, because the payment has been refunded in the '
             + 'meantime. Close this dialog, and look at the payment again.')
         }
       }
       return [make('p', '', make('strong', '', total(payment.legs, (_, index) => mine[index])),
         ` is left to refund${allowed.every(Boolean) ? '' : ' from your accounts'}.`),
-      refunds.length > 0 && earlierRefunds(refunds, further), ...form.elements]
+      needsTick && earlierRefunds(state, further), ...form.elements]
     },
     validate: () => request(),
     run: async () => {
       const params = request()
-      await checkUnchanged?.()
-      checkUnchanged = null // a repetition would find its own refund
-      const { status, replayed } = await sendOnce(params, payment)
+      await checkUnchanged(params.id)
+      const { status, replayed } = await sendOnce(params, payment, 'refunded')
       const amount = total(payment.legs, (_, index) => BigInt(params.amounts[index]))
       return status === 'pending' ? `The refund of ${amount} is waiting for approval.`
         : replayed ? `The refund of ${amount} was already made. It was paid only once.`
@@ -230,10 +274,11 @@ function refund(payment, target, allowed) {
 
 /** @param {Payment} hold @returns {Action} */
 function release(hold) {
-  const params = { id: '', release: hold.id }
+  /** @type {Payment[]} */
+  let taken
   return { verb: 'Release', title: 'Release this hold?', danger: true,
     details: async () => {
-      params.id = (await nextId(hold)).id
+      taken = await takenIds(hold)
       const now = await read('payment.get', { id: hold.id, ...LINEARIZABLE })
       if (now.status !== 'held') throw new Error(`This hold has ended. It is ${now.status}.`)
       return [make('p', '', make('strong', '', stillHeld(now)), ' is still held. A release frees '
@@ -241,7 +286,8 @@ function release(hold) {
         now.legs.map((leg) => [leg.debit, leg.credit, money(heldOf(leg), leg)]))]
     },
     run: async () => {
-      const { legs = [], replayed } = await sendOnce(params, hold)
+      const params = { id: nextId(hold, taken), release: hold.id }
+      const { legs = [], replayed } = await sendOnce(params, hold, 'released')
       return replayed ? `The hold was already released, which freed ${total(legs)}.`
         : `Released ${total(legs)}.`
     } }

@@ -3,7 +3,7 @@ import { ACCOUNT_PREFIX, accounts, accountsWithSums } from './accounts.js'
 import { read, session } from './api.js'
 import { heading, make, note, paged, part, section } from './dom.js'
 import { capital } from './format.js'
-import { PAYMENT_HEADS, paymentRows, refusals } from './payments.js'
+import { LATEST_OWNER, PAYMENT_HEADS, paymentRows, refusals } from './payments.js'
 /** @import { Route } from './types.js' */
 
 const CASE_PROBES_MAX = 200 // requests for the other spellings of one text
@@ -94,8 +94,8 @@ export async function searchView({ query, signal }) {
   }
   return [make('p', 'kind', 'Search'), heading(make('bdi', '', text)),
     named.length > 0 && section('Accounts', accountsWithSums(signal, text)),
-    referenced?.length !== 0
-      && section('Payments by reference', foundPayments(signal, { reference_prefix: text })),
+    referenced?.length !== 0 && section('Payments by reference', make('p', 'about', LATEST_OWNER),
+      foundPayments(signal, { reference_prefix: text })),
     identified?.length !== 0 && section('Payments by id',
       foundPayments(signal, { prefix, ...idEnd && { limit: 1000 } }, idEnd)),
     matches.length === 0

@@ -1,12 +1,17 @@
 """The console's volume, its Payments and Access pages, its amounts, and its layout."""
+import asyncio
 import datetime
 import json
+import tempfile
+import types
 import zoneinfo
 
 from backups import prepared
 from chromium import page
 from client import leg, legs_payment, new_id, payment
+from cluster import wait_until
 from console_steps import BUTTONS, dialog_shows, fill, reload, switch_user, visit
+from dev_node import Node
 from harness import case
 from import_files import imported, line, pay, restored
 from restricted_users import logged_in, town, uid, user_params
@@ -88,6 +93,29 @@ async def the_overview_has_each_days_volume_in_the_zone_of_the_books(run):
         await visit(show, "#payments", "The search has stopped before the end", "Search further")
 
 
+async def an_aborted_item_is_not_called_refused(show, ann):
+    item = payment("bank", "shop", 1, reference="innocent")
+    await ann.call("payment.batch", {"mode": "atomic", "items": [item, payment("bank", "x", 1)]})
+    await ann.call("payment.create", item)
+    await ann.call("account.list")
+    for address in ("#payments", "#payments?reference=innocent", "#overview"):
+        text = await visit(show, address, "innocent\taborted", "innocent\tposted")
+        assert "innocent\trefused" not in text, text
+    await visit(show, "#refused", "not final")
+
+
+async def a_search_says_that_it_omits_earlier_owners(show, ann):
+    for one in (payment("bank", "shop", 1, reference="reused", id=uid(8), hold_seconds=600),
+                {"id": new_id(), "release": uid(8)},
+                payment("bank", "shop", 2, reference="reused")):
+        await ann.call("payment.create", one)
+    await ann.call("account.list")
+    for address in ("#payments?reference=reused", "#search?q=reuse"):
+        text = await visit(show, address, "Only the latest payment", "reused\tposted")
+        assert "reused\treleased" not in text, text
+    await visit(show, "#payments?account=shop", "reused\treleased")
+
+
 @case(180)
 async def payments_are_filtered_and_amounts_say_what_they_are(run):
     cluster, ann, carol = await town(run)
@@ -155,6 +183,39 @@ async def payments_are_filtered_and_amounts_say_what_they_are(run):
         await lists("account=shop&status=posted", "approved through capture")
         await lists("reference=a-", "a-held a-sweep")
         await lists("sender=ann", "")
+        await switch_user(show, "ann")
+        await an_aborted_item_is_not_called_refused(show, ann)
+        await a_search_says_that_it_omits_earlier_owners(show, ann)
+
+
+@case(180)
+async def a_daily_limit_resets_on_an_idle_ledger(run):
+    with tempfile.TemporaryDirectory() as directory:
+        node = Node(run, directory)
+        try:
+            await node.start("idle")
+            await node.call("currency.create", {"code": "EUR", "scale": 2})
+            for name in ("bank", "shop"):
+                await node.call("account.open",
+                                {"id": name, "currency": "EUR", "overdraft": "unlimited"})
+            await node.call("rule.create", {"id": "daily", "debit": "bank", "currency": "EUR",
+                                            "max": "500", "per": "day"})
+            served = types.SimpleNamespace(client_port=node.address.split(":")[1])
+            async with page(types.SimpleNamespace(nodes={1: served})) as show:
+                await show.screen(1366)
+                await show.sees("No money moved")  # the overview's reads would move the time on
+                for day, address in ((1, "#access"), (3, "#account/bank?tab=limits")):
+                    await node.clock(f"2100-01-0{day}T12:00:00Z")
+                    await node.call("payment.create", payment("bank", "shop", 123))
+                    await node.call("account.list")
+                    await visit(show, address, "per day\t3.77 EUR")
+                    await node.clock(f"2100-01-0{day}T23:59:59.5Z")
+
+                    async def is_reset(address=address):
+                        return "per day\t5.00 EUR" in await visit(show, address, "per day")
+                    await wait_until(f"a new day in {address}", 20, is_reset)
+        finally:
+            await node.stop()
 
 
 @case(180)
@@ -242,3 +303,9 @@ async def ids_fit_prefixes_have_sums_and_a_phone_shows_content_first(run):
         await show.click(".folded summary")
         await show.enter("account", long[1])
         await show.until("document.querySelectorAll('#view tbody tr').length === 1")
+        assert "Only the first" not in await visit(show, "#accounts?prefix=c:", "210 accounts")
+        await asyncio.gather(*(ann.call("currency.create", {"code": f"X{number}", "scale": 0})
+                               for number in range(99)))
+        await ann.call("account.list")
+        await visit(show, "#accounts?prefix=c:", "Only the first 30 currencies are added up")
+        await visit(show, "#overview", "Only the first 100 currencies are included")

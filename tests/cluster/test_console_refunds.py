@@ -6,13 +6,13 @@ from harness import case
 from restricted_users import logged_in, town, uid, user_params
 
 # The next payment.create waits in `stalled` until `resume` is called. With `true`, it is then
-# executed but its response is lost.
+# executed but its response is lost. With `'request'`, it does not arrive.
 STALL = """{ const real = fetch; window.stalled = null; window.fetch = async (path, options) => {
   if (!/payment.create/.test(options.body)) return real(path, options)
   window.fetch = real
   window.stalled = JSON.parse(options.body).params
   const isLost = await new Promise((done) => { window.resume = done })
-  const response = await real(path, options)
+  const response = isLost === 'request' || await real(path, options)
   if (isLost) throw new TypeError()
   return response } }"""
 
@@ -136,6 +136,113 @@ async def a_refund_is_paid_once_whatever_is_repeated(run):
         assert (await refunded(), await show(BUTTONS)) == ("10000", "")
 
 
+async def refunded_of(client, number):
+    return (await client.call("payment.get", {"id": uid(number)}))["legs"][0].get("refunded")
+
+
+async def sale_is_shown(show, ann, *items):
+    await ann.call("payment.batch", {"mode": "atomic", "items": list(items)})
+    await ann.call("account.list")
+    await visit(show, f"#payment/{items[0]['id']}", "Net")
+
+
+async def a_retry_notices_a_programs_refund(show, ann):
+    await sale_is_shown(show, ann, payment("bank", "shop", 10000, id=uid(10)))
+    await open_refund(show, "100.00 EUR", "30")
+    delayed = await confirm_stalled(show)
+    await show("resume('request')")
+    await dialog_shows(show, "The outcome is unknown")
+    await ann.call("payment.create", {"id": new_id(), "refund": uid(10), "amount": "3000"})
+    await show.click("#confirm")
+    await dialog_shows(show, "refunded in the meantime", "may still arrive")
+    assert await refunded_of(ann, 10) == "3000"
+    await ann.call("payment.create", delayed)
+    await confirm(show, "30.00 EUR was already made")
+    assert await refunded_of(ann, 10) == "6000"
+
+
+async def only_a_recorded_error_settles_an_unknown_outcome(show, ann):
+    await sale_is_shown(show, ann, payment("bank", "shop", 500, id=uid(11)))
+    await open_refund(show, "5.00 EUR", "1")
+    await confirm_stalled(show)
+    await show("resume(true)")
+    await dialog_shows(show, "The outcome is unknown")
+    await ann.call("user.update", {"id": "shop", "role": "read"})
+    await show.click("#confirm")
+    await dialog_shows(show, "requires the role pay", "may have taken effect")
+    await ann.call("user.update", {"id": "shop", "role": "pay"})
+    await confirm(show, "1.00 EUR was already made")
+    await open_refund(show, "4.00 EUR", "2", further=True)
+    await confirm_stalled(show)
+    await show("resume('request')")
+    await dialog_shows(show, "The outcome is unknown")
+    await ann.call("account.update", {"id": "shop", "state": "frozen"})
+    await show.click("#confirm")
+    await dialog_shows(show, "Refused:")
+    assert "may have" not in await show("document.querySelector('dialog').innerText")
+    await ann.call("account.update", {"id": "shop", "state": "open"})
+
+
+async def refunds_of_unlisted_captures_count(show, ann):
+    await sale_is_shown(
+        show, ann, payment("bank", "shop", 2500, id=uid(12), hold_seconds=600),
+        *({"id": uid(100 + n), "capture": uid(12), "amount": "100", "keep": True}
+          for n in range(25)), {"id": new_id(), "refund": uid(100), "amount": "10"})
+    await open_refund(show, "24.90 EUR", "0.10")
+    await show.click("#confirm")
+    await dialog_shows(show, "0.10 EUR has been refunded in all", "Tick the box")
+    await ann.call("payment.create", {"id": new_id(), "refund": uid(100), "amount": "10"})
+    await show.click("#further")
+    await show.click("#confirm")
+    await dialog_shows(show, "refunded in the meantime")
+    assert await refunded_of(ann, 12) == "20"
+
+
+async def an_id_that_the_payer_took_is_skipped(show, ann):
+    """The shop sees the second of the payments that take its ids, but not the first."""
+    await sale_is_shown(show, ann, payment("carol", "shop", 50, id=uid(13)))
+    await open_refund(show, "0.50 EUR", "0.37")
+    for payee in ("bank", "shop"):
+        taken = await confirm_stalled(show)
+        await ann.call("payment.create", payment("carol", payee, 1, id=taken["id"]))
+        await show("resume(false)")
+        await dialog_shows(show, "Nothing was refunded", "unrelated payment")
+    await confirm(show, "Refunded 0.37 EUR")
+    assert await refunded_of(ann, 13) == "37"
+
+
+async def a_refund_to_expired_credit_is_marked(show, ann):
+    await ann.call("account.open", {
+        "id": "carol:old", "currency": "EUR", "main": "carol", "pays": "shop",
+        "expires_to": "bank", "expires_at": "2200-01-01T00:00:00Z"})
+    await ann.call("payment.create", payment("bank", "carol:old", 70))
+    await sale_is_shown(show, ann, payment("carol", "shop", 90, id=uid(14), use_expiring=True))
+    await open_refund(show, "0.90 EUR")
+    await dialog_shows(show, "If this credit has expired")  # the shop cannot see the account
+    await show.click("#cancel")
+    await switch_user(show, "ann")
+    await open_refund(show, "0.90 EUR")
+    await dialog_shows(show, "expires at 2200-01-01 00:00:00 UTC, and then goes to bank")
+    await show.click("#cancel")
+    await ann.call("account.update", {"id": "carol:old", "expires_at": "2001-01-01T00:00:00Z"})
+    await open_refund(show, "0.90 EUR")
+    await dialog_shows(show, "has expired. A refund goes to bank at once")
+
+
+@case(180)
+async def a_refund_warns_of_what_it_cannot_rule_out(run):
+    cluster, ann, _ = await town(run)
+    await ann.call("cluster.upgrade")
+    await ann.call("user.create", user_params("shop"))
+    async with page(cluster) as show:
+        await switch_user(show, "shop")
+        await a_retry_notices_a_programs_refund(show, ann)
+        await only_a_recorded_error_settles_an_unknown_outcome(show, ann)
+        await refunds_of_unlisted_captures_count(show, ann)
+        await an_id_that_the_payer_took_is_skipped(show, ann)
+        await a_refund_to_expired_credit_is_marked(show, ann)
+
+
 async def divided_like_the_ledger(show, client, number, left, text, amount):
     await visit(show, f"#payment/{uid(number)}", "Net")
     item = {"refund": uid(number), "amount": amount}
@@ -149,7 +256,7 @@ async def divided_like_the_ledger(show, client, number, left, text, amount):
 
 @case(180)
 async def refunds_and_releases_follow_legs_holds_and_permissions(run):
-    cluster, ann, carol = await town(run)
+    cluster, ann, _ = await town(run)
     await ann.call("cluster.upgrade")
     await ann.call("currency.create", {"code": "JPY", "scale": 0})
     for name, more in (("fees", {}), ("tax", {}), ("yen", {"currency": "JPY"}),
@@ -196,13 +303,6 @@ async def refunds_and_releases_follow_legs_holds_and_permissions(run):
         await visit(show, f"#payment/{uid(2)}", "Net")
         await open_refund(show, "50.37 EUR", "0.37", further=True)
         await dialog_shows(show, "from your accounts")
-        # The payer can take the next id with a payment that the shop does not see.
-        taken = await confirm_stalled(show)
-        await carol.call("payment.create", payment("carol", "tax", 1, id=taken["id"]))
-        await show("resume(false)")
-        await dialog_shows(show, "was not executed")
-        await close_dialog(show)
-        await open_refund(show, "50.37 EUR", "0.37", further=True)
         await confirm(show, "Refunded 0.37 EUR")
 
         await ann.call("rule.create", {"id": "large", "debit": "shop", "currency": "EUR",
