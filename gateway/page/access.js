@@ -13,6 +13,7 @@ const RULES_PAGE_ROWS = 64 // as many as can be active
 /** @param {string | null} until @param {string} time of the ledger, which stands still when idle */
 const hasExpired = (until, time) =>
   until !== null && Date.parse(until) <= Math.max(Date.now(), Date.parse(time))
+const hasAllAccounts = (/** @type {User} */ { role }) => ['admin', 'operate'].includes(role)
 /** @param {string} pattern */
 const patternLink = (pattern) => pattern === '*' ? 'any account' : Object.assign(
   link('account', pattern), pattern.endsWith('*')
@@ -27,7 +28,8 @@ const revocation = (user, number, me) => ({ verb: 'Revoke', danger: true,
     + 'This cannot be undone.'),
   me?.user === user.id && me.key_number === number
     && make('p', 'alert warn', 'You are logged in with this key, and will be logged out.'),
-  facts('details', { Role: user.role, Accounts: user.accounts.join(', '),
+  facts('details', { Role: user.role,
+    Accounts: hasAllAccounts(user) ? 'all' : user.accounts.join(', '),
     'Other keys': counted(user.keys.length - 1, 'key') })],
   run: async () => {
     await write('key.end', { user: user.id, number })
@@ -41,7 +43,7 @@ const usersList = (me, signal) => paged('user.list', {}, signal, {
     make('span', '', idText(user.id), ' ', user.frozen && badge('frozen'),
       user.maker && make('small', '', 'delegated by ', idText(user.maker))),
     make('span', '', user.role, user.may && make('small', 'wrap', `may ${user.may.join(', ')}`)),
-    ['admin', 'operate'].includes(user.role) ? 'all' : stacked(user.accounts.map(patternLink)),
+    hasAllAccounts(user) ? 'all' : stacked(user.accounts.map(patternLink)),
     user.rate ? `${user.rate} per second` : 'none',
     user.keys.length === 0 ? 'none' : stacked(user.keys.map(({ number, until }) =>
       make('span', 'api-key', make('span', '', `Key ${number}`, until && make('small', '',

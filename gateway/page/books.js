@@ -1,6 +1,6 @@
 // The ledger's time zone, and the view of the books that stays while the user moves around.
 import { read, sleep } from './api.js'
-import { dayOf, isZone, zoned } from './calendar.js'
+import { dayOf, isZone, ledger, zoned } from './calendar.js'
 import { make } from './dom.js'
 import { moment } from './format.js'
 
@@ -20,7 +20,8 @@ export function forgetBooks(zone = '') {
 export async function loadBooks() {
   const fresh = await Promise.race([read('period.get', { stale: null }).catch(() => null),
     sleep(SETTINGS_WAIT_MS).then(() => null)])
-  const { zone = '', closed_before: closed } = fresh ?? await read('period.get', {})
+  const { zone = '', closed_before: closed, time } = fresh ?? await read('period.get', {})
+  ledger.ms = Date.parse(time)
   if (zone !== books.zone) forgetBooks(zone)
   books.closed = closed ?? ''
 }

@@ -7,6 +7,11 @@ const OFFSET_SECONDS_MAX = 16 * 3600 // more than that of any zone
 /** @type {Map<string, Intl.DateTimeFormat>} */
 const clocks = new Map()
 
+/** The ledger's time when it was last read. */
+export const ledger = { ms: 0 }
+/** The ledger's time stands still while it is idle, and a test clock can be ahead. */
+export const present = () => new Date(Math.max(Date.now(), ledger.ms)).toISOString()
+
 /** The zone's offset from UTC in ms. @param {number} ms @param {string} timeZone */
 function offsetAt(ms, timeZone) {
   if (timeZone === 'UTC') return 0
@@ -62,7 +67,7 @@ export function midnight(date, zone = 'UTC', days = 0) {
 /** A day relative to the current month in the zone. Day 0 is the last of the month before.
  * @param {string} zone @param {number} months @param {number} [date] the default is today's */
 export function dayOf(zone, months, date) {
-  const [year, month, today] = zoned(new Date().toISOString(), zone).split(/[-T]/).map(Number)
+  const [year, month, today] = zoned(present(), zone).split(/[-T]/).map(Number)
   return new Date(Date.UTC(year, month - 1 + months, date ?? today)).toISOString().slice(0, 10)
 }
 

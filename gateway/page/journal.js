@@ -115,10 +115,9 @@ function journalForm(query, address) {
 
 /** @param {Route} route */
 export async function paymentsView({ query, signal }) {
-  if (!query.get('tz')) { // a link with dates must mean the same days for everyone
-    await loadBooks()
-    query.set('tz', booksZone())
-  }
+  await loadBooks()
+  // A link with dates must mean the same days for everyone.
+  if (!query.get('tz')) query.set('tz', booksZone())
   const [zone, address] = [zoneOf(query), addresses('payments', query)]
   const [account, reference, status, sender, from, to]
     = ['account', 'reference', 'status', 'sender', 'from', 'to'].map((one) => query.get(one) ?? '')

@@ -60,7 +60,7 @@ export function amountOf(payment) {
 
 /** Money that passes through an account is in the sum twice. @param {Payment} payment */
 export const passesThrough = ({ legs }) => legs.some((leg) => leg.debit && leg.amount !== '0'
-  && legs.some((other) => other.credit === leg.debit && other.amount !== '0'))
+  && legs.some((other) => other !== leg && other.credit === leg.debit && other.amount !== '0'))
 
 /** The amount, with a remark where it could be taken for something else. @param {Payment} one */
 const amountCell = (one) => make('span', '', amountOf(one), passesThrough(one)

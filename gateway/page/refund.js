@@ -15,6 +15,7 @@ import { heldOf, stillHeld } from './payments.js'
 
 const ORDER_PAGES_MAX = 8 // of one list
 const REFUNDED_CAPTURES_MAX = 24 // whose refunds are listed; the others count by their amounts
+const LEGS_SIMULATED_MAX = 32 // fewer than the burst of the lowest rate limit
 const EARLIER_REFUNDS_SHOWN = 3
 /** Errors of a simulation after which an action is not offered. */
 const IMPOSSIBLE = ['not_allowed', 'payment_not_found', 'original_differs', 'exceeds_original',
@@ -257,7 +258,7 @@ function refund(payment, target, allowed) {
         }
       }
       return [make('p', '', make('strong', '', total(payment.legs, (_, index) => mine[index])),
-        ` is left to refund${allowed.every(Boolean) ? '' : ' from your accounts'}.`),
+        ` is left to refund${allowed.every(Boolean) ? '' : ' on the legs that you may refund'}.`),
       needsTick && earlierRefunds(state, further), ...form.elements]
     },
     validate: () => request(),
@@ -305,12 +306,13 @@ export async function reversals(payment, signal) {
   const target = { refund: id, ...kind === 'hold' && { all_captures: true } }
   const isPaid = kind === 'hold' || (status === 'posted' && (!kind || kind === 'capture'))
   const open = unrefunded(payment).map((amount) => isPaid && amount > 0n)
-  // The payee of some legs, such as a seller without the platform's fee, may refund those.
-  const own = legs.map((leg, index) => open[index] && Boolean(leg.credit_balance))
+  // A seller, or an agent with a mandate, may refund some legs, such as all but the platform's fee.
+  const tried = open.filter(Boolean).length < 2 ? [] : [...legs.keys()]
+    .filter((index) => open[index] && legs[index].credit_balance).slice(0, LEGS_SIMULATED_MAX)
   const allowed = open.includes(true) && await isPossible(target) ? legs.map(() => true)
-    : own.includes(true) && `${own}` !== `${open}`
-      && await isPossible({ ...target, amounts: own.map((one) => one ? '1' : '0') }) && own
+    : await Promise.all(legs.map(async (_, index) => tried.includes(index)
+      && isPossible({ ...target, amounts: legs.map((_, at) => at === index ? '1' : '0') })))
   return actionButtons(signal,
     kind === 'hold' && status === 'held' && await isPossible({ release: id }) && release(payment),
-    allowed && refund(payment, target, allowed))
+    allowed.includes(true) && refund(payment, target, allowed))
 }

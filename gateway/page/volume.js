@@ -1,7 +1,7 @@
 // The volume of each day: the difference between the ledger's totals at two midnights.
 import { read, session, sleep } from './api.js'
 import { booksZone, loadBooks } from './books.js'
-import { midnight, zoned } from './calendar.js'
+import { dayOf, ledger, midnight } from './calendar.js'
 import { facts, failure, make, note, table, update } from './dom.js'
 import { money } from './format.js'
 /** @import { Results } from './types.js' */
@@ -23,10 +23,7 @@ const dayBefore = (/** @type {string} */ day, /** @type {number} */ days) =>
 function volumeReader(zone) {
   /** By day and currency. @type {Map<string, Map<string, string | undefined>>} */
   const opening = new Map()
-  let last = { seq: 0, time: new Date(0).toISOString() }
-  // The ledger's time stands still while it is idle, and a test clock can be ahead.
-  const today = () => zoned(new Date(Math.max(Date.now(), Date.parse(last.time))).toISOString(),
-    zone).slice(0, 10)
+  let lastSeq = 0
   /** @param {string} day @param {object} [mode] */
   const totalsAt = (day, mode) =>
     read('ledger.totals', { before: midnight(day, zone), limit: VOLUME_CURRENCIES_MAX, ...mode })
@@ -34,11 +31,12 @@ function volumeReader(zone) {
     new Map(totals.map((one) => [one.currency, one.posted_before]))
 
   return async () => {
-    const asked = today()
+    const asked = dayOf(zone, 0)
     let page = await totalsAt(asked)
-    if (page.seq < last.seq) opening.clear() // after a restore
-    last = page
-    const day = today()
+    if (page.seq < lastSeq) opening.clear() // after a restore
+    lastSeq = page.seq
+    ledger.ms = Date.parse(page.time)
+    const day = dayOf(zone, 0)
     if (day !== asked) page = await totalsAt(day, { stale: null, min_seq: page.seq })
     const days = Array.from({ length: VOLUME_DAYS + 1 },
       (_, at) => dayBefore(day, VOLUME_DAYS - at))

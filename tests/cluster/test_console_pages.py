@@ -186,6 +186,8 @@ async def payments_are_filtered_and_amounts_say_what_they_are(run):
         await switch_user(show, "ann")
         await an_aborted_item_is_not_called_refused(show, ann)
         await a_search_says_that_it_omits_earlier_owners(show, ann)
+        await ann.refused("payment.create", payment("bank", "bank", 1, id=uid(9)), "same_account")
+        assert "sum of" not in await visit(show, f"#payment/{uid(9)}", "0.01 EUR requested")
 
 
 @case(180)
@@ -214,6 +216,9 @@ async def a_daily_limit_resets_on_an_idle_ledger(run):
                     async def is_reset(address=address):
                         return "per day\t5.00 EUR" in await visit(show, address, "per day")
                     await wait_until(f"a new day in {address}", 20, is_reset)
+                await reload(show)
+                await visit(show, "#payments?tz=UTC", "Today")
+                await show.until("""!!document.querySelector('a[href*="from=2100-01-04"]')""")
         finally:
             await node.stop()
 
@@ -244,7 +249,7 @@ async def access_shows_what_is_left_and_revokes_a_key(run):
         assert await show(BUTTONS) == ""
         await switch_user(show, "ann")
         await show.click("tr:has([title=ann]) [name=revoke]")
-        await dialog_shows(show, "You are logged in with this key")
+        await dialog_shows(show, "You are logged in with this key", "Accounts\nall\n")
         await show.click("#confirm")
         await dialog_shows(show, "administrator")
         await show.click("#cancel")

@@ -299,10 +299,16 @@ async def refunds_and_releases_follow_legs_holds_and_permissions(run):
         await dialog_shows(show, "1.20 EUR was refunded")
         await show.click("#cancel")
 
-        await switch_user(show, "shop")
+        await ann.call("mandate.create", {"id": "goodwill", "holder": "audit", "debit": "fees",
+                                          "credit": "bank", "currency": "EUR", "max": "100"})
+        await switch_user(show, "audit")
         await visit(show, f"#payment/{uid(2)}", "Net")
+        assert await show(BUTTONS) == "refund"
+        await open_refund(show, "5.29 EUR", "0.29", further=True)
+        await confirm(show, "Refunded 0.29 EUR")
+        await switch_user(show, "shop")
         await open_refund(show, "50.37 EUR", "0.37", further=True)
-        await dialog_shows(show, "from your accounts")
+        await dialog_shows(show, "on the legs that you may refund")
         await confirm(show, "Refunded 0.37 EUR")
 
         await ann.call("rule.create", {"id": "large", "debit": "shop", "currency": "EUR",
