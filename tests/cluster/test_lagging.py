@@ -172,6 +172,7 @@ async def a_slow_server_of_a_transfer_is_left_for_another(run):
         book = await Book.make(client)
         await Weight(book, await book.customer(client)).add(client, 10)
         await cluster.wait_equal()
+        leader = await cluster.wait_leader()  # it can change under this load
         down, slow = (number for number in cluster.nodes if number != leader)
         cluster.kill(down)
         with open(f"{cluster.data_dir(down)}/damaged", "w", encoding="utf-8"):
