@@ -9,6 +9,7 @@ import re
 import signal
 import sqlite3
 import sys
+import threading
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -21,6 +22,7 @@ from .zones import parse_zone
 NODES_DEFAULT = "127.0.0.1:2346,127.0.0.1:2347,127.0.0.1:2348"
 TIMEOUT_MS_DEFAULT, TIMEOUT_MS_MAX = 15000, 3600000
 FOLLOWERS = ("webhook", "postgres")  # they run until they are stopped
+STOP_SECONDS_MAX = 5.0
 INTERRUPTED = 128 + signal.SIGINT
 ADVICE = {"login_required": ". Put the key of a read user in PAYLEDGER_KEY",
           "cursor_foreign": '. The ledger was restored, or is another one: see "Resume after a '
@@ -157,6 +159,15 @@ def connect(given: dict[str, Any]) -> Client:
                       else str(error)) from None
 
 
+def stop(*_: object) -> None:
+    """Python discards an exception that is raised inside a finalizer, so a timer backs it up. The
+    followers lose nothing if they end abruptly."""
+    timer = threading.Timer(STOP_SECONDS_MAX, os._exit, [0])
+    timer.daemon = True
+    timer.start()
+    sys.exit(0)
+
+
 def run() -> int:
     # argparse would take a negative offset or amount for an option.
     arguments: list[str] = []
@@ -167,7 +178,7 @@ def run() -> int:
     options = parser().parse_args(arguments)
     if options.module in FOLLOWERS:
         for number in (signal.SIGINT, signal.SIGTERM):
-            signal.signal(number, lambda *_: sys.exit(0))
+            signal.signal(number, stop)
     module = importlib.import_module(f".{options.module}", __package__)
     client = connect(vars(options))
     if options.module not in FOLLOWERS:

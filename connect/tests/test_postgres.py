@@ -11,6 +11,16 @@ from payledger import LedgerError, new_id
 from support import (AMOUNT_MAX, METADATA, ODD_TEXTS, Case, add_cards_and_credit, add_history,
                      add_user, open_books, pay, unpack_release, wait_until)
 
+SIGNAL_IN_FINALIZER = """
+import signal
+from payledger_connect import postgres
+class Garbage:
+    def __del__(self):
+        signal.raise_signal(signal.SIGTERM)
+postgres.log = lambda _: Garbage() and None
+cli.STOP_SECONDS_MAX = 0.1
+"""
+
 
 class Quick(Case):
     def test_a_missing_driver_is_named(self):
@@ -139,6 +149,12 @@ class Full(Case):
         for hold in holds:
             self.assertTrue(create(capture=hold, amounts=[3, 0], force=True))
         self.check_holds()
+
+    def test_a_stop_signal_inside_a_finalizer_is_not_lost(self):
+        self.new_ledger()
+        copier = self.start("postgres", self.server.conninfo, patch=SIGNAL_IN_FINALIZER)
+        self.assertEqual(copier.wait(), 0, copier.log())
+        self.assertIn("Exception ignored", copier.log())
 
     def test_the_views_of_release_0_4_0_are_replaced_and_keep_their_dependents(self):
         self.new_ledger()
