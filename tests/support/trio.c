@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/net/certificate.h"
 #include "base/system/clock.h"
+#include "consensus/raft/internal.h"
 #include "tests/support/check.h"
 
 #include <arpa/inet.h>
@@ -196,6 +197,7 @@ struct trio *trio_open(uint32_t count)
     struct trio *trio = calloc(1, sizeof *trio);
     assert_non_null(trio);
     assert_int_equal(uv_loop_init(&trio->loop), 0);
+    assert_int_equal(uv_timer_init(&trio->loop, &trio->wakeup), 0);
     trio->dir = test_dir_make();
     trio->count = count;
     trio->cluster_id = digest_of("trio", 4);
@@ -284,6 +286,7 @@ void trio_close(struct trio *trio)
             stream_close(trio_node(trio, id)->copy, STATUS_CLOSED, 0);
         }
     }
+    uv_close((uv_handle_t *)&trio->wakeup, NULL);
     uint64_t begun_ms = clock_monotonic_ms(clock_system());
     while (uv_run(&trio->loop, UV_RUN_NOWAIT) != 0) {
         assert_true(clock_monotonic_ms(clock_system()) - begun_ms < TRIO_TIMEOUT_MS);
@@ -305,12 +308,6 @@ static void trio_on_wakeup(uv_timer_t *timer)
     (void)timer;
 }
 
-static void trio_on_timer_closed(uv_handle_t *handle)
-{
-    bool *closed = handle->data;
-    *closed = true;
-}
-
 static void trio_print(struct trio *trio)
 {
     for (uint32_t id = 1; id <= trio->count; id++) {
@@ -329,9 +326,7 @@ static void trio_run(struct trio *trio, bool (*done)(struct trio *trio, void *da
                      uint32_t timeout_ms, const char *what)
 {
     uint64_t begun_ms = clock_monotonic_ms(clock_system());
-    uv_timer_t timer;
-    uv_timer_init(&trio->loop, &timer);
-    uv_timer_start(&timer, trio_on_wakeup, 5, 5);
+    uv_timer_start(&trio->wakeup, trio_on_wakeup, 5, 5);
     while (done == NULL || !done(trio, data)) {
         if (clock_monotonic_ms(clock_system()) - begun_ms >= timeout_ms) {
             if (what != NULL) {
@@ -342,12 +337,7 @@ static void trio_run(struct trio *trio, bool (*done)(struct trio *trio, void *da
         }
         (void)uv_run(&trio->loop, UV_RUN_ONCE);
     }
-    bool closed = false;
-    timer.data = &closed;
-    uv_close((uv_handle_t *)&timer, trio_on_timer_closed);
-    while (!closed) {
-        (void)uv_run(&trio->loop, UV_RUN_NOWAIT);
-    }
+    uv_timer_stop(&trio->wakeup); /* the loop must not run again, or `done` could become false */
 }
 
 void trio_run_until(struct trio *trio, bool (*done)(struct trio *trio, void *data), void *data,
@@ -392,6 +382,23 @@ struct trio_node *trio_elect(struct trio *trio)
 {
     trio_run_until(trio, trio_agrees, NULL, TRIO_TIMEOUT_MS, "a leader is elected");
     return trio_leader(trio);
+}
+
+void trio_time_out_after(struct trio *trio, uint32_t timeout_ms)
+{
+    for (uint32_t id = 1; id <= trio->count; id++) {
+        const struct trio_node *node = trio_node(trio, id);
+        if (node->consensus != NULL) {
+            raft_set_election_timeout(node->consensus->raft, timeout_ms);
+        }
+    }
+}
+
+struct trio_node *trio_elect_for_good(struct trio *trio)
+{
+    struct trio_node *leader = trio_elect(trio);
+    trio_time_out_after(trio, 10 * TRIO_TIMEOUT_MS);
+    return leader;
 }
 
 struct payment {

@@ -57,6 +57,7 @@ struct trio_node {
 
 struct trio {
     uv_loop_t loop;
+    uv_timer_t wakeup;
     char *dir;
     uint32_t count;
     struct consensus_peer peers[NODES_MAX];
@@ -84,6 +85,10 @@ struct trio_node *trio_node(struct trio *trio, uint32_t id);
 struct trio_node *trio_leader(struct trio *trio);
 /* Runs until there is a leader that all running nodes know. */
 struct trio_node *trio_elect(struct trio *trio);
+/* Like trio_elect, but then no running node times out, so a stalled test keeps its leader. */
+struct trio_node *trio_elect_for_good(struct trio *trio);
+/* Sets the election timeout of all running nodes. */
+void trio_time_out_after(struct trio *trio, uint32_t timeout_ms);
 
 /* Runs the loop until `done` says so; fails the test after timeout_ms. */
 void trio_run_until(struct trio *trio, bool (*done)(struct trio *trio, void *data), void *data,

@@ -28,9 +28,7 @@ static void apply_without_a_heartbeat(bool automatic)
     trio_pay(trio, 1, 1, 16);
     trio_run_for(trio, 100);
     struct consensus *leader = trio_elect(trio)->consensus;
-    for (uint32_t id = 1; id <= trio->count; id++) {
-        raft_set_election_timeout(trio_node(trio, id)->consensus->raft, 4 * NEVER_MS);
-    }
+    trio_time_out_after(trio, 4 * NEVER_MS);
     leader->announces_commits = automatic;
     const uint8_t entry[16] = {2};
     assert_int_equal(consensus_propose(leader, entry, sizeof(entry)), STATUS_OK);

@@ -144,7 +144,7 @@ static void manifest_comes_with_the_term_of_its_entry(void **state)
     const uint32_t away = trio_elect(trio)->id;
     struct trio_node *node = trio_node(trio, away);
     trio_stop(trio, away);
-    struct trio_node *leader = trio_elect(trio);
+    struct trio_node *leader = trio_elect_for_good(trio);
     trio_pay(trio, 1, 500, 256);
     trio_start(trio, away);
     trio_run_until(trio, was_restored, node, 20000, "the snapshot is installed");

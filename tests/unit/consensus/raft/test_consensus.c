@@ -27,6 +27,24 @@ static bool leads_no_more(struct trio *trio, void *data)
     return !leads(trio, data);
 }
 
+static bool has_links_to_earlier(struct trio *trio, void *data)
+{
+    const struct trio_node *node = data;
+    for (uint32_t id = 1; id < node->id; id++) {
+        if (!node->links_up[id] || !trio_node(trio, id)->links_up[node->id]) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool has_applied_11(struct trio *trio, void *data)
+{
+    const struct trio_node *node = data;
+    (void)trio;
+    return node->applied_count == 11;
+}
+
 static void one_node_elects_itself_and_applies(void **state)
 {
     (void)state;
@@ -44,7 +62,7 @@ static void three_nodes_apply_the_same_entries_in_the_same_order(void **state)
     (void)state;
     struct trio *trio = trio_open(3);
     trio_start_all(trio);
-    trio_elect(trio);
+    trio_elect_for_good(trio);
     trio_pay(trio, 1, 1000, 128);
     trio_check_same(trio);
     for (uint32_t id = 1; id <= 3; id++) {
@@ -64,7 +82,11 @@ static void five_nodes_go_on_without_two(void **state)
     (void)state;
     struct trio *trio = trio_open(5);
     trio->election_timeout_ms = 1000; /* one loop serves all five */
-    trio_start_all(trio);
+    /* Under a sanitizer, 20 handshakes at once on one loop can all exceed PEER_CONNECT_MS. */
+    for (uint32_t id = 1; id <= trio->count; id++) {
+        trio_start(trio, id);
+        trio_run_until(trio, has_links_to_earlier, trio_node(trio, id), 20000, "its links are up");
+    }
     uint32_t gone = trio_elect(trio)->id;
     trio_pay(trio, 1, 50, 64);
     trio_stop(trio, gone);
@@ -127,7 +149,7 @@ static void all_nodes_restarted_have_everything(void **state)
     (void)state;
     struct trio *trio = trio_open(3);
     trio_start_all(trio);
-    trio_elect(trio);
+    trio_elect_for_good(trio);
     trio_pay(trio, 1, 300, 128);
     for (uint32_t id = 1; id <= 3; id++) {
         trio_stop(trio, id);
@@ -162,7 +184,7 @@ static void leader_without_followers_takes_a_bounded_number_and_steps_down(void 
     (void)state;
     struct trio *trio = trio_open(3);
     trio_start_all(trio);
-    struct trio_node *leader = trio_elect(trio);
+    struct trio_node *leader = trio_elect_for_good(trio);
     trio_stop(trio, another(trio, leader->id));
     trio_stop(trio, another(trio, another(trio, leader->id)));
     uint8_t bytes[16] = {0};
@@ -174,6 +196,7 @@ static void leader_without_followers_takes_a_bounded_number_and_steps_down(void 
     }
     check_status(status, STATUS_FULL);
     assert_int_equal(taken, RAFT_PROPOSALS_MAX);
+    trio_time_out_after(trio, trio->election_timeout_ms);
     trio_run_until(trio, leads_no_more, leader, 10000, "the lonely leader steps down");
     assert_int_equal(leader->applied_count, 0);
     check_status(consensus_propose(leader->consensus, bytes, sizeof bytes), STATUS_NOT_LEADER);
@@ -193,7 +216,7 @@ static void leadership_moves_to_the_chosen_node(void **state)
     (void)state;
     struct trio *trio = trio_open(3);
     trio_start_all(trio);
-    struct trio_node *first = trio_elect(trio);
+    struct trio_node *first = trio_elect_for_good(trio);
     trio_pay(trio, 1, 10, 64);
     struct trio_node *chosen = trio_node(trio, another(trio, first->id));
     check_ok(consensus_transfer(first->consensus, chosen->id));
@@ -209,7 +232,7 @@ static void resigning_leader_hands_over(void **state)
     (void)state;
     struct trio *trio = trio_open(3);
     trio_start_all(trio);
-    struct trio_node *first = trio_elect(trio);
+    struct trio_node *first = trio_elect_for_good(trio);
     trio_pay(trio, 1, 10, 64);
     consensus_resign(first->consensus, "the test wants it");
     trio_run_until(trio, leads_no_more, first, 5000, "it leads no more");
@@ -236,17 +259,16 @@ static void paused_follower_takes_nothing_until_resumed(void **state)
     (void)state;
     struct trio *trio = trio_open(3);
     trio_start_all(trio);
-    struct trio_node *leader = trio_elect(trio);
+    struct trio_node *leader = trio_elect_for_good(trio);
     trio_pay(trio, 1, 10, 64);
     struct trio_node *paused = trio_node(trio, another(trio, leader->id));
     consensus_pause(paused->consensus, true);
     uint8_t bytes[64] = {0};
     put_u64(bytes, 11);
-    uint32_t before = paused->applied_count;
     check_ok(consensus_propose(leader->consensus, bytes, sizeof bytes));
+    trio_run_until(trio, has_applied_11, leader, 20000, "the other two commit it");
     trio_run_for(trio, 150);
-    assert_int_equal(paused->applied_count, before);
-    assert_int_equal(leader->applied_count, before + 1);
+    assert_int_equal(paused->applied_count, 10);
     consensus_pause(paused->consensus, false);
     trio_elect(trio);
     trio_pay(trio, 12, 10, 64);

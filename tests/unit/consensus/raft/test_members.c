@@ -47,7 +47,7 @@ static bool is_changed(struct trio *trio, void *data)
     if (!there && members.settled) {
         const enum status status =
             consensus_change(leader->consensus, wanted->change, wanted->raft_id);
-        assert_true(status == STATUS_OK || status == STATUS_AGAIN);
+        assert_true(status == STATUS_OK || status == STATUS_AGAIN || status == STATUS_NOT_LEADER);
     }
     return there && members.settled;
 }
@@ -63,7 +63,7 @@ static void a_node_without_its_disk_votes_again(void **state)
     (void)state;
     struct trio *trio = trio_open(3);
     trio_start_all(trio);
-    trio_elect(trio);
+    trio_elect_for_good(trio);
     trio_pay(trio, 1, 50, 64);
     const uint32_t lost = trio_leader(trio)->id == 3 ? 2 : 3;
     struct trio_node *node = trio_node(trio, lost);

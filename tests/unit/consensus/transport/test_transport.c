@@ -95,6 +95,12 @@ static enum status visit_node(struct trio *trio, const struct consensus_options 
     return visit.status;
 }
 
+static bool has_refused(struct trio *trio, void *data)
+{
+    (void)data;
+    return metric_get(&trio_node(trio, 1)->metrics, METRIC_PEER_REFUSED) > 0;
+}
+
 /* Only node 1 of two runs; node 2's part is played by the test. */
 static struct trio *open_with_one(void)
 {
@@ -144,7 +150,7 @@ static void foreign_cluster_is_refused(void **state)
     struct consensus_options options = trio_options(trio, 2);
     options.identity.cluster_id.bytes[0] ^= 1;
     check_status(visit_node(trio, &options, 1), STATUS_FOREIGN);
-    assert_true(metric_get(&trio_node(trio, 1)->metrics, METRIC_PEER_REFUSED) >= 1);
+    trio_run_until(trio, has_refused, NULL, 5000, "the node counts the refusal");
     assert_int_equal(trio_node(trio, 1)->copies, 0);
     trio_close(trio);
 }
@@ -225,7 +231,7 @@ static void certificate_of_another_authority_is_refused(void **state)
     options.tls_cert_path = cert;
     options.tls_key_path = key;
     assert_int_not_equal(visit_node(trio, &options, 1), STATUS_OK);
-    assert_true(metric_get(&trio_node(trio, 1)->metrics, METRIC_PEER_REFUSED) >= 1);
+    trio_run_until(trio, has_refused, NULL, 5000, "the node counts the refusal");
     assert_int_equal(trio_node(trio, 1)->copies, 0);
     test_dir_remove(dir);
     trio_close(trio);
@@ -286,12 +292,6 @@ static void connection_that_says_nothing_is_ended(void **state)
     trio_close(trio);
 }
 
-static bool transport_is_full(struct trio *trio, void *data)
-{
-    (void)data;
-    return metric_get(&trio_node(trio, 1)->metrics, METRIC_PEER_REFUSED) > 0;
-}
-
 /* Strangers that say nothing do not keep a peer out, however many there are. */
 static void silent_strangers_leave_room_for_a_peer(void **state)
 {
@@ -311,7 +311,7 @@ static void silent_strangers_leave_room_for_a_peer(void **state)
         options.data = &strangers[i];
         check_ok(stream_connect(&strangers[i].stream, "127.0.0.1", trio->peers[0].port, &options));
     }
-    trio_run_until(trio, transport_is_full, NULL, PEER_CONNECT_MS, "too many have connected");
+    trio_run_until(trio, has_refused, NULL, PEER_CONNECT_MS, "too many have connected");
     assert_false(strangers[STRANGERS - 1].closed);
     struct consensus_options options = trio_options(trio, 2);
     check_ok(visit_node(trio, &options, 1));
