@@ -80,6 +80,13 @@ static void presence_find(const struct log_reports *reports, struct safe_end *sa
     safe->has_quorum = up > reports->voters / 2;
 }
 
+struct consensus_end safe_end_of_leader(const struct log_report *report, uint64_t term,
+                                        struct consensus_end known)
+{
+    const bool has_led = report->led.term != 0 && report->led.term >= term;
+    return has_led ? earlier(known, later(report->led, report->end)) : known;
+}
+
 struct safe_end safe_end_find(const struct log_reports *reports)
 {
     assert(reports->others_count + reports->votes <= reports->voters);
@@ -89,9 +96,7 @@ struct safe_end safe_end_find(const struct log_reports *reports)
     uint32_t reported = 0;
     for (uint32_t i = 0; i < reports->others_count; i++) {
         const struct log_report *report = &reports->others[i];
-        if (report->led.term != 0 && report->led.term >= reports->term) {
-            safe.end = earlier(safe.end, later(report->led, report->end));
-        }
+        safe.end = safe_end_of_leader(report, reports->term, safe.end);
         others += !report->is_replaced;
         reported += !report->is_replaced && report->end.term != 0;
     }

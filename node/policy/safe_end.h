@@ -41,6 +41,10 @@ struct safe_end {
 
 struct safe_end safe_end_find(const struct log_reports *reports);
 
+/* Returns the log end of a process that has led `term` or later, if that is before `known`. */
+struct consensus_end safe_end_of_leader(const struct log_report *report, uint64_t term,
+                                        struct consensus_end known);
+
 /* What holds if either of two sets of voters may have committed the lost entries. */
 struct safe_end safe_end_of_both(const struct safe_end *a, const struct safe_end *b);
 

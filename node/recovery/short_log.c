@@ -257,6 +257,32 @@ static struct safe_end reports_judge(struct node *node, uint64_t now_ns)
     return safe_end_of_both(&after, &before);
 }
 
+/* A leader's log is a safe end even if this log does not list it as a voter yet. */
+static void leaders_heed(struct node *node, uint64_t now_ns)
+{
+    struct short_log *state = node->short_log;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        const struct log_report report = report_of(node, peer, peer->log.raft_id, now_ns);
+        state->safe = safe_end_of_leader(&report, state->term, state->safe);
+    }
+}
+
+/* An outdated list of voters can name a removed node, so one of cluster.conf is preferred. */
+static uint32_t absent_member(struct node *node, uint32_t absent, uint64_t now_ns)
+{
+    uint32_t member = absent;
+    for (uint32_t i = 0; i < node->config->nodes_count; i++) {
+        const uint32_t id = node->config->nodes[i].id;
+        const struct peer_state *peer = node_peer(node, id);
+        if (id == absent) {
+            return absent;
+        }
+        member = peer != NULL && !peer_reachable(peer, now_ns) ? id : member;
+    }
+    return member;
+}
+
 static uint64_t wait_ms(const struct node *node)
 {
     const struct short_log *state = node->short_log;
@@ -334,7 +360,10 @@ static void restriction_tick(struct node *node, const struct safe_end *found, ui
     const bool may_lead = !consensus_end_before(&stored, &found->longest_up);
     const uint32_t copy = rejoin_copy_after(node, may_lead ? stored : found->longest_up);
     state->awaits_copy = copy != 0;
-    const uint32_t awaited = copy != 0 ? copy : found->absent != 0 ? found->absent : found->slowest;
+    const bool is_outdated = is_blocked && !found->has_quorum;
+    const uint32_t absent =
+        is_outdated ? absent_member(node, found->absent, now_ns) : found->absent;
+    const uint32_t awaited = copy != 0 ? copy : absent != 0 ? absent : found->slowest;
     const bool proceeds = wait_tick(node, is_leaderless, is_blocked, now_ns / 1000000);
     if (proceeds && !state->proceeds) {
         log_warn(PART,
@@ -374,6 +403,7 @@ void short_log_tick(struct node *node)
     const struct safe_end found = reports_judge(node, now_ns);
     assert(found.end.term != 0 && found.end.term <= state->term + 1);
     state->safe = consensus_end_before(&found.end, &state->safe) ? found.end : state->safe;
+    leaders_heed(node, now_ns);
     const struct consensus_end stored = consensus_stored_end(node->consensus);
     if (leads || !consensus_end_before(&stored, &state->safe)) {
         restriction_end(node);

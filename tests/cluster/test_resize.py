@@ -20,9 +20,9 @@ from waits import proceed, reboot, reported_wait
 RAFT_CHANGE = 3
 
 
-def members_command(cluster, verb, *numbers):
+def members_command(cluster, verb, *numbers, at=1):
     cluster.tool("cluster", verb, *map(str, numbers), "--node",
-                 f"127.0.0.1:{cluster.nodes[1].client_port}", timeout_s=60)
+                 f"127.0.0.1:{cluster.nodes[at].client_port}", timeout_s=60)
 
 
 async def two_join(ledger):
@@ -219,6 +219,55 @@ async def a_quorum_pays_although_one_node_missed_the_shrink(run):
     await cluster.wait_leader(30)
     await ledger.check()
     assert await votes(cluster, 3, 1, 2, 3)
+
+
+async def fetches_with_outdated_voters(run):
+    """Node 1 misses the change from 1, 2, 3 to 1, 4, 5. It elects node 4 while node 5 is absent,
+    and restarts for a state transfer before its log has the new voters."""
+    ledger = await Ledger.start(
+        run, raft="peer_wait_seconds = 0  snapshot_seconds = 1  snapshot_trailing = 1")
+    cluster = ledger.cluster
+    await cluster.lead(2)
+    cluster.kill(1)
+    reboot(cluster, 1)
+    add_nodes(cluster, 4, 5)
+    for number in (4, 5):
+        join(cluster, number)
+    members_command(cluster, "add", 4, 5, at=2)
+    members_command(cluster, "remove", 2, 3, at=4)
+    for number in (2, 3):
+        await cluster.wait_exit(number, 30)
+        del cluster.nodes[number]
+    cluster.write_config()
+    snapshots = cluster.log_text(4).count("raft: snapshot index")
+    await ledger.pay(3)
+    await ledger.logged(4, "raft: snapshot index", snapshots + 1)
+    cluster.pause(5)  # the transfer asks it first, so node 4 loses its quorum for long enough
+    cluster.start(1)
+    await ledger.logged(1, "needs a state transfer")
+    return ledger
+
+
+@case(120, slow=True)
+async def a_node_with_outdated_voters_elects_its_last_leader_again(run):
+    ledger = await fetches_with_outdated_voters(run)
+    await ledger.logged(1, "votes normally again")
+    ledger.cluster.resume(5)
+    await ledger.check()
+
+
+@case(120, slow=True)
+async def a_node_with_outdated_voters_names_no_removed_node(run):
+    ledger = await fetches_with_outdated_voters(run)
+    cluster = ledger.cluster
+    cluster.kill(5)
+    await ledger.stop(4)  # the next process has not led, so node 5 may have the only copy
+    cluster.start(4)
+    assert await reported_wait(cluster, 1, "vote_withheld", 5) == 1
+    assert proceed(cluster, 1, 5).returncode == 0
+    await ledger.logged(1, "votes normally again")
+    cluster.start(5)
+    await ledger.check()
 
 
 @case(120, slow=True)
