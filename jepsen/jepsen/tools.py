@@ -26,7 +26,7 @@ def _build(name, more):
     target = os.path.join(paths.TOOLS_BUILT, f"{name}-{digest}" + (".so" if more else ""))
     if not os.path.exists(target):
         os.makedirs(paths.TOOLS_BUILT, exist_ok=True)
-        made = f"{target}.{os.getpid()}"
+        made = f"{target}.{os.urandom(8).hex()}"  # runs in different namespaces share process ids
         done = subprocess.run(["cc", *FLAGS, *more, "-o", made, source, "-ldl"],
                               capture_output=True, text=True, timeout=120, check=False)
         if done.returncode != 0:
