@@ -14,9 +14,6 @@
 
 static const char *const PART = "proceed";
 
-/* A lagging peer gives up after COPY_OFFER_MS, and asks again after the next offer. */
-enum { UNSERVED_MS = COPY_OFFER_MS };
-
 /* Their risks differ, so a command ends only one kind. LINK_PROCEED carries the number. */
 enum wait_kind { WAIT_NONE = 0, WAIT_LOG = 1, WAIT_TIE = 2, WAIT_SNAPSHOT = 3 };
 
@@ -46,13 +43,11 @@ static bool is_absent(const struct peer_state *peer, uint64_t now_ns)
 /* The absent voter whose digest this node needs, or 0. */
 static uint32_t deciding_find(const struct node *node, uint64_t now_ns)
 {
-    const struct unserved *unserved = &node->transfer->unserved;
-    const bool is_unserved =
-        unserved->index > agreed_index(node) && now_ns / 1000000 < unserved->at_ms + UNSERVED_MS;
-    const bool needs = is_unserved || diverge_status(node).is_tied;
+    const struct unserved unserved = copy_unserved(node);
+    const bool needs = unserved.peer != 0 || diverge_status(node).is_tied;
     for (uint32_t i = 0; needs && i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
-        if (is_absent(peer, now_ns) && !(is_unserved && peer->id == unserved->peer)) {
+        if (is_absent(peer, now_ns) && peer->id != unserved.peer) {
             return peer->id;
         }
     }

@@ -85,6 +85,9 @@ struct rejoin_answer {
 /* For a quarantined node, with the ledger open and Raft not. It sends the term only once it has
  * waited RESUME_AFTER_MS for a quorum without it. */
 struct rejoin_ask rejoin_ask_make(struct node *node);
+/* Sets the log aside, and restarts as a new incarnation that `peer` has admitted. */
+void rejoin_begin(struct node *node, uint32_t peer, uint64_t ledger_index)
+    __attribute__((noreturn));
 /* Does not return if the answer lets the node rejoin or resume. */
 void rejoin_heed(struct node *node, uint32_t peer, const struct rejoin_ask *ask,
                  const struct rejoin_answer *answer);

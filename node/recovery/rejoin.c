@@ -31,10 +31,10 @@ struct rejoin_ask rejoin_ask_make(struct node *node)
     return ask;
 }
 
-static __attribute__((noreturn)) void incarnation_begin(struct node *node, uint32_t peer)
+void rejoin_begin(struct node *node, uint32_t peer, uint64_t ledger_index)
 {
     node_give_up(node);
-    if (datadir_new_life(node->dir, node->opened_index) != STATUS_OK) {
+    if (datadir_new_life(node->dir, ledger_index) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART,
                   "%s: cannot prepare the data directory to rejoin the cluster: %s",
                   datadir_path(node->dir), strerror(errno));
@@ -51,7 +51,7 @@ void rejoin_heed(struct node *node, uint32_t peer, const struct rejoin_ask *ask,
                  const struct rejoin_answer *answer)
 {
     if (answer->verdict == COPY_LEADS) {
-        incarnation_begin(node, peer);
+        rejoin_begin(node, peer, ask->index);
     }
     if ((answer->verdict == COPY_RESUME || answer->verdict == COPY_RESUME_MEMBERS) &&
         ask->term != 0) {

@@ -10,12 +10,14 @@
  * If no peer sends anything, all may be waiting. A node whose ledger counts as corrupt then checks
  * it in full, because a crash or a flipped bit in memory may have left it intact. Failing that, it
  * rebuilds the ledger from its own journal (redecide.c). Only then does it accept a state that is
- * older than its own.
+ * older than its own. If its log does not reach back to that state, it also asks to rejoin.
  */
 #include "node/transfer/transfer.h"
 
 #include "base/mutant.h"
 #include "base/system/log.h"
+#include "node/recovery/recovery.h"
+#include "node/transfer/copy_question.h"
 #include "node/transfer/fetch.h"
 #include "node/transfer/journal_replay.h"
 #include "node/transfer/state.h"
@@ -118,6 +120,7 @@ static void fetch_verdict(struct fetch *fetch, uint8_t verdict)
         return;
     }
     if (verdict != COPY_FOLLOWS && verdict != COPY_AGREED) {
+        fetch->was_declined = verdict == COPY_NOT_REACHED;
         fetch_fail(fetch, verdict == COPY_HAS_JOURNAL
                               ? "that node can send its journal after all"
                               : "that node has not reached the required index, or no quorum has "
@@ -273,6 +276,7 @@ static void fetch_try(struct fetch *fetch, uint64_t now_ms)
         copy_receive_remove(fetch);
     }
     fetch->tries++;
+    fetch->was_declined = false;
     fetch->state = FETCH_CONNECTING;
     fetch->heard_at_ms = now_ms;
     enum status status = consensus_copy_connect(options, fetch->peer, fetch_on_open, fetch);
@@ -461,6 +465,28 @@ static bool own_is_enough(struct fetch *fetch)
     return status == STATUS_OK;
 }
 
+/*
+ * The log begins after the ledger, so it is of no use while the state in between is only on absent
+ * nodes. The peer then names one of them, and admits this node on the operator's command.
+ */
+static void rejoin_try(struct fetch *fetch)
+{
+    struct node *node = fetch->node;
+    const struct rejoin_ask ask = {.index = fetch->download.options.own.index,
+                                   .flags = ASKER_IS_FAULTY};
+    struct copy_question question = {.size = COPY_ASK_BYTES};
+    fetch->was_declined = false;
+    copy_rejoin_put(question.bytes, &ask);
+    copy_question_ask(node, fetch->options, fetch->peer, &question);
+    if (question.answered && question.answer[0] == COPY_LEADS && node->stop == STOP_NO) {
+        /* After a crash at this point, the log's snapshot brings the marker back. */
+        if (datadir_needs_state_clear(node->dir) != STATUS_OK) {
+            fail_stop(EXIT_DISK, PART, "cannot remove the marker file `needs-state`");
+        }
+        rejoin_begin(node, fetch->peer, ask.index);
+    }
+}
+
 /* False: the node is to stop. */
 static bool fetch_open(struct fetch *fetch, struct download_options *options)
 {
@@ -523,6 +549,8 @@ static enum status round_run(struct node *node, const struct consensus_options *
             status = STATUS_NOT_FOUND;
         } else if (own_is_enough(&fetch)) {
             status = STATUS_OK;
+        } else if (fetch.was_declined && fetch.download.own_is_sound && fetch_in_vain(&fetch)) {
+            rejoin_try(&fetch);
         }
     }
     fetch_close(&fetch);

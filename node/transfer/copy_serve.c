@@ -107,6 +107,11 @@ static void copy_begin(struct copy_job *copy)
 
 static void rejoin_asked(struct copy_job *copy)
 {
+    /* This node has the state that the asker needs, so the asker must keep its log. */
+    if (copy_unserved(copy->owner).peer == copy->peer) {
+        copy_refuse(copy, COPY_DENIED);
+        return;
+    }
     const struct rejoin_ask ask = copy_rejoin_get(copy->ask.data);
     const struct rejoin_answer answer = rejoin_answer(copy->owner, copy->peer, &ask);
     uint8_t out[COPY_MEMBERS_BYTES] = {(uint8_t)answer.verdict};

@@ -44,6 +44,7 @@ struct fetch {
     uint64_t given_at_ms; /* until then somebody gave it; or the start */
     bool own_looked;      /* at the own ledger: it is damaged */
     bool own_is_readable;
+    bool was_declined;   /* the last peer said that it lacks the state */
     bool own_is_partial; /* a failed replay left it between two positions */
     char dir[PATH_BYTES_MAX + 16];
     char file[PATH_BYTES_MAX + 32];

@@ -1,6 +1,7 @@
 /* What a running node retains for state transfers: its Raft log, and an interrupted download. */
 #include "node/transfer/state.h"
 
+#include "node/recovery/recovery.h"
 #include "node/transfer/journal_files.h"
 #include "node/transfer/transfer.h"
 
@@ -20,6 +21,14 @@ struct transfer_peer *transfer_peer(struct node *node, uint32_t id)
 bool copy_active(const struct node *node, uint64_t now_ns)
 {
     return now_ns < node->transfer->retains_until_ns;
+}
+
+struct unserved copy_unserved(const struct node *node)
+{
+    const struct unserved *last = &node->transfer->unserved;
+    const bool stands = last->index > agreed_index(node) &&
+                        clock_monotonic_ms(node->clock) < last->at_ms + COPY_OFFER_MS;
+    return stands ? *last : (struct unserved){0};
 }
 
 void transfer_leftovers_tidy(struct node *node)

@@ -38,6 +38,9 @@ struct transfer_state {
     struct transfer_peer peers[NODES_MAX]; /* in the order of node->peers */
 };
 
+/* {0} unless the peer still asks: it gives up after COPY_OFFER_MS, until the next offer. */
+struct unserved copy_unserved(const struct node *node);
+
 /* `id` must be one of node->peers. */
 struct transfer_peer *transfer_peer(struct node *node, uint32_t id);
 

@@ -99,10 +99,10 @@ class Ledger:
         for number in numbers or self.cluster.running():
             assert (await self.cluster.terminate(number, 8))[0] == 0
 
-    async def logged(self, number, text, count=1):
+    async def logged(self, number, text, count=1, seconds=20):
         async def there():
             return self.cluster.log_text(number).count(text) >= count
-        await wait_until(f"node {number} to log '{text}'", 20, there)
+        await wait_until(f"node {number} to log '{text}'", seconds, there)
 
     async def check(self):
         """Payments run, none is lost, and no node has given up its vote."""
