@@ -406,6 +406,22 @@ static bool segments_abandon(struct survey *survey)
     return done && (keeps || beginning_store(survey));
 }
 
+/* Without its .meta file, a snapshot does not count. */
+static bool snapshots_abandon(struct survey *survey)
+{
+    struct segment_list *list = &survey->list;
+    bool done = true;
+    while (done && list->snapshot.index > survey->position->index) {
+        char aside[SEGMENT_NAME_BYTES + sizeof("lost-.meta")];
+        (void)snprintf(aside, sizeof(aside), "lost-%s.meta", list->snapshot_name);
+        done = renameat(survey->dir_fd, aside + strlen("lost-"), survey->dir_fd, aside) == 0 &&
+               fsync(survey->dir_fd) == 0;
+        segment_list_close(list);
+        done = done && segment_list_open(list, survey->dir_fd) == STATUS_OK;
+    }
+    return done;
+}
+
 static bool survey_run(const char *raft_path, struct survey *survey,
                        bool (*run)(struct survey *survey))
 {
@@ -465,4 +481,9 @@ bool log_abandon(const char *raft_path, const struct position *position, bool lo
 {
     return survey_run(raft_path, &(struct survey){.position = position, .loads = loads},
                       segments_abandon);
+}
+
+bool log_snapshots_abandon(const char *raft_path, const struct position *position)
+{
+    return survey_run(raft_path, &(struct survey){.position = position}, snapshots_abandon);
 }

@@ -43,4 +43,7 @@ bool log_is_marked_torn(int dir_fd);
  */
 bool log_abandon(const char *raft_path, const struct position *position, bool loads);
 
+/* Renames the snapshots after `position` to lost-NAME. False with errno if a write fails. */
+bool log_snapshots_abandon(const char *raft_path, const struct position *position);
+
 #endif

@@ -41,7 +41,11 @@ struct resume_need resume_need(const struct node *node, uint32_t faulty)
     }
     /* A short log may list outdated voters, so its node goes by whether a peer hears a quorum. */
     const bool is_own = faulty == node->id && !MUTANT("short-log-counts-voters");
-    need.facts.is_needed = node->leader == 0 && (others + 1 == quorum || (is_own && has_candidate));
+    /* A new incarnation without a log gets its vote from the node that resumes (promote.c). */
+    const bool is_new = !is_own && !node->votes && consensus_last_index(node->consensus) == 0;
+    need.facts.is_needed =
+        node->leader == 0 &&
+        (others + 1 == quorum || (is_own && has_candidate) || (is_new && others + 2 == quorum));
     need.facts.has_absent = need.absent != 0;
     need.facts.is_commanded = waiver_node(node) != 0;
     return need;

@@ -10,14 +10,13 @@
  * If no peer sends anything, all may be waiting. A node whose ledger counts as corrupt then checks
  * it in full, because a crash or a flipped bit in memory may have left it intact. Failing that, it
  * rebuilds the ledger from its own journal (redecide.c). Only then does it accept a state that is
- * older than its own. If its log does not reach back to that state, it also asks to rejoin.
+ * older than its own. If its log does not reach back to that state, it also asks to do without it
+ * (gap.c).
  */
 #include "node/transfer/transfer.h"
 
 #include "base/mutant.h"
 #include "base/system/log.h"
-#include "node/recovery/recovery.h"
-#include "node/transfer/copy_question.h"
 #include "node/transfer/fetch.h"
 #include "node/transfer/journal_replay.h"
 #include "node/transfer/state.h"
@@ -465,28 +464,6 @@ static bool own_is_enough(struct fetch *fetch)
     return status == STATUS_OK;
 }
 
-/*
- * The log begins after the ledger, so it is of no use while the state in between is only on absent
- * nodes. The peer then names one of them, and admits this node on the operator's command.
- */
-static void rejoin_try(struct fetch *fetch)
-{
-    struct node *node = fetch->node;
-    const struct rejoin_ask ask = {.index = fetch->download.options.own.index,
-                                   .flags = ASKER_IS_FAULTY};
-    struct copy_question question = {.size = COPY_ASK_BYTES};
-    fetch->was_declined = false;
-    copy_rejoin_put(question.bytes, &ask);
-    copy_question_ask(node, fetch->options, fetch->peer, &question);
-    if (question.answered && question.answer[0] == COPY_LEADS && node->stop == STOP_NO) {
-        /* After a crash at this point, the log's snapshot brings the marker back. */
-        if (datadir_needs_state_clear(node->dir) != STATUS_OK) {
-            fail_stop(EXIT_DISK, PART, "cannot remove the marker file `needs-state`");
-        }
-        rejoin_begin(node, fetch->peer, ask.index);
-    }
-}
-
 /* False: the node is to stop. */
 static bool fetch_open(struct fetch *fetch, struct download_options *options)
 {
@@ -550,7 +527,8 @@ static enum status round_run(struct node *node, const struct consensus_options *
         } else if (own_is_enough(&fetch)) {
             status = STATUS_OK;
         } else if (fetch.was_declined && fetch.download.own_is_sound && fetch_in_vain(&fetch)) {
-            rejoin_try(&fetch);
+            fetch.was_declined = false;
+            gap_ask(node, consensus, fetch.peer, &fetch.download.options.own);
         }
     }
     fetch_close(&fetch);

@@ -135,6 +135,12 @@ enum copy_verdict copy_target(struct node *node, uint32_t peer,
 size_t copy_opinion(struct node *node, const uint8_t question[COPY_CONFIRM_BYTES],
                     const struct position *durable, uint8_t answer[COPY_BEHIND_BYTES]);
 
+/* ---- gap.c */
+/* `peer` lacks the state that must follow the ledger at `own`. Does not return if it lets this node
+ * do without that state. */
+void gap_ask(struct node *node, const struct consensus_options *options, uint32_t peer,
+             const struct position *own);
+
 /* ---- redecide.c */
 /* Fills and accepts the download from the ledger that it is to replace. True: a replay must follow.
  */

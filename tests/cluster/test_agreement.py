@@ -13,9 +13,8 @@ from book import Book, posted
 from client import Lost, RpcError, payment
 from cluster import wait_until
 from harness import case
-from health import all_spare
 from journal_transfer import killed_after
-from lmdb_pages import committed, ledger_path, lose_write
+from lmdb_pages import committed, lose_write
 from raft_files import Ledger, batches, closed_segments, flip
 from releases import FOURTH, release_build
 from waits import proceed, reported_wait
@@ -159,43 +158,6 @@ async def a_ledger_that_no_peer_can_replace_is_rebuilt_from_its_journal(run):
     await cluster.wait_leader(60)
     await ledger.check()
     assert "from its own journal" in cluster.log_text(2)
-
-
-async def only_node_1_has_the_last_payments(run):
-    """Node 2's journal is corrupt, and its log does not reach back to node 3's ledger."""
-    ledger, client = await node_3_left_behind(run)
-    cluster = ledger.cluster
-    last = payment(ledger.book.bank, ledger.account, 1, reference="only on nodes 1 and 2")
-    await client.call("payment.create", last)
-    ledger.paid += 1
-    await counted(cluster, 2, SNAPSHOTS, 2)
-    await ledger.stop(2, 1)
-    file = pathlib.Path(ledger_path(cluster, 2))
-    file.write_bytes(file.read_bytes().replace(b"nodes 1 and 2", b"nodes 1 and 3"))
-    cluster.start(2, 3)
-    await ledger.logged(2, "the Raft snapshot is at index", seconds=60)
-    assert await reported_wait(cluster, 3, "vote_withheld", 1) == 3
-    assert "rejoins" not in cluster.log_text(2)
-    return ledger
-
-
-@case(150, slow=True)
-async def a_state_that_only_an_absent_node_has_is_awaited(run):
-    ledger = await only_node_1_has_the_last_payments(run)
-    ledger.cluster.start(1)
-    await all_spare(ledger.cluster, 60)
-    assert await posted(await run.client(ledger.cluster, 2), ledger.account) == ledger.paid
-
-
-@case(150, slow=True)
-async def one_command_gives_up_a_state_that_only_an_absent_node_has(run):
-    ledger = await only_node_1_has_the_last_payments(run)
-    cluster = ledger.cluster
-    assert proceed(cluster, 3, 1).returncode == 0
-    await cluster.wait_leader(60)
-    await ledger.pay()
-    assert await posted(await run.client(cluster, 2), ledger.account) == 2
-    assert list(pathlib.Path(cluster.data_dir(2)).glob("ledger.kept-*"))
 
 
 async def log_repaired(ledger, number):

@@ -139,6 +139,7 @@ WITHOUT_TEST = {
     "node/transfer/copy_fetch.c": "tests/cluster/test_lagging.py",
     "node/transfer/copy_receive.c": "tests/cluster/test_transfer_releases.py",
     "node/transfer/replay_run.c": "tests/cluster/test_transfer_replay.py",
+    "node/transfer/gap.c": "tests/cluster/test_state_gap.py",
     "node/transfer/state.c": "tests/cluster/test_transfer_journal.py",
     "node/transfer/journal_files.c": "tests/unit/node/transfer/test_journal_download.c",
     "node/transfer/journal_send.c": "tests/unit/node/transfer/test_journal_download.c",
