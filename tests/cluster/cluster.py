@@ -396,6 +396,10 @@ class Cluster:
                 return number
         return None
 
+    async def any_leader(self):
+        """Like leader, but waits out an election. Other nodes need not be ready."""
+        return await wait_until("a leader", 15, self.leader)
+
     async def follower(self):
         """The number of a running node that does not lead, once there is a leader."""
         leader = await self.wait_leader()

@@ -31,7 +31,7 @@ def flip_text(path, text):
 async def filled(run, **options):
     """A cluster with a book of payments; (cluster, book, account)."""
     cluster = await run.started(**options)
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     book = await Book.make(client)
     account = await book.customer(client)
     for _ in range(PAYMENTS):

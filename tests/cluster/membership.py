@@ -31,7 +31,7 @@ async def taken_in(cluster, number):
 
 async def paying(run, **options):
     cluster = await run.started(**options)
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     book = await Book.make(client)
     accounts = [await book.customer(client, overdraft="unlimited") for _ in range(4)]
     stream = Stream(cluster, book, accounts)

@@ -9,7 +9,7 @@ from client import payment
 async def filled(run, payments=20, **options):
     """A cluster with a book of payments; (cluster, book, account)."""
     cluster = await run.started(**options)
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     book = await Book.make(client)
     account = await book.customer(client)
     await pay(client, book, account, payments)

@@ -42,7 +42,7 @@ async def caught_up(cluster, number, seconds):
     begin = time.monotonic()
 
     async def equal():
-        leader = await cluster.leader()
+        leader = await cluster.any_leader()
         wanted = (await cluster.metrics(leader))["payledger_seq"]
         values = await cluster.metrics(number)
         return values["payledger_seq"] >= wanted
@@ -57,7 +57,7 @@ async def prepared(run, batches, **options):
 
     Returns (cluster, leader, the node that is down, client of the leader, Weight)."""
     cluster = await run.started(raft=SMALL_LOG, **options)
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, leader)
     book = await Book.make(client)
     weight = Weight(book, await book.customer(client))

@@ -326,7 +326,7 @@ async def who_joins_is_not_misled_by_an_old_node_nor_ready_too_early(run):
 @case(90)
 async def two_disks_are_lost_and_the_third_begins_a_new_cluster(run):
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, leader)
     book = await Book.make(client)
     account = await book.customer(client)

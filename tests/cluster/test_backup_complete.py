@@ -49,7 +49,7 @@ def execute(cluster, arguments):
 async def require_keys(run, cluster):
     """Closes the cluster; returns an administrator's client."""
     home = {"XDG_CONFIG_HOME": os.path.join(cluster.dir, ".config")}
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     cluster.tool("access", "close", "--node", f"127.0.0.1:{cluster.nodes[1].client_port}", env=home)
     client = await run.client(cluster, leader)
     key = pathlib.Path(cluster.dir, ".config/payledger/key").read_text(encoding="ascii").strip()
@@ -127,7 +127,7 @@ async def a_node_without_a_quorum_vouches_for_nothing(run):
     for closed in (False, True):
         cluster = await run.started()
         await paying(run, cluster)
-        leader = await cluster.leader()
+        leader = await cluster.any_leader()
         if closed:
             await require_keys(run, cluster)
         backup = Backup(cluster)

@@ -91,7 +91,7 @@ async def atomic_one_refused_aborts_all(run):
 async def an_aborted_batch_whose_leader_is_killed(run):
     """Whatever became of the batch, its culprit is refused for ever, and the others post once."""
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     other = next(number for number in cluster.nodes if number != leader)
     client = await run.client(cluster, other)
     book = await Book.make(client)

@@ -80,7 +80,7 @@ async def retries_post_what_was_refused_for_now(run):
 @case(60)
 async def the_load_goes_to_the_chosen_nodes(run):
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     follower = await cluster.follower()
 
     address = f"127.0.0.1:{cluster.nodes[follower].client_port}"

@@ -116,7 +116,7 @@ async def a_node_that_fetches_the_state_can_be_stopped(run):
 async def a_hangup_reads_the_files_again(run):
     """New certificates under payments; a mistake changes nothing."""
     cluster = await run.started(tls=True)
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     book = await Book.make(client)
     accounts = [await book.customer(client, overdraft="unlimited") for _ in range(2)]
     stream = Stream(cluster, book, accounts)

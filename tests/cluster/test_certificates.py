@@ -144,7 +144,7 @@ async def a_broken_peer_harms_nobody(run):
     """A member with a good certificate whose messages are nonsense: heads that are too short for
     raft's decoder, a term after which none follows, a payment whose metadata is no JSON."""
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, leader)
     book = await Book.make(client)
     account = await book.customer(client, 500)
@@ -184,7 +184,7 @@ async def a_broken_peer_harms_nobody(run):
 @case(40)
 async def who_is_no_member_pays_nothing(run):
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, leader)
     book = await Book.make(client)
     account = await book.customer(client, 500)
@@ -216,7 +216,7 @@ async def a_state_that_nobody_has_is_not_looked_for(run):
     """Whoever has one node's key offers the others a snapshot, and says that he applied it. The
     others know that none of them has it: nobody leaves its work, nobody restarts."""
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, leader)
     book = await Book.make(client)
     account = await book.customer(client, 500)
@@ -249,7 +249,7 @@ async def stays_out(cluster, victim, config, client, book, account):
     if not node.alive():
         assert node.process.returncode == CONFIG_STATUS, cluster.tails()
         return "refused to start"
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     rows = {row["id"]: row for row in (await cluster.status(leader))["nodes"]}
     assert not rows[victim]["reachable"], f"it takes part: {rows[victim]}"
     assert (await asyncio.to_thread(cluster.http, victim, "GET", "/readyz"))[0] == 503
@@ -260,7 +260,7 @@ async def stays_out(cluster, victim, config, client, book, account):
 @case(120)
 async def a_node_with_a_wrong_certificate_stays_out(run):
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     victim = next(number for number in cluster.nodes if number != leader)
     other = next(number for number in cluster.nodes if number not in (leader, victim))
     client = await run.client(cluster, leader)

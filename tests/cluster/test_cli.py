@@ -160,7 +160,7 @@ async def arguments_are_named(run):
 async def finds_another_node(run):
     cluster = await run.started()
     code, bank, alice, _ = opened(cluster)
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     cluster.kill(leader)
     # The dead node comes first in the list of one of these at least.
     for _ in range(3):
@@ -173,7 +173,7 @@ async def finds_another_node(run):
 async def without_a_majority_nothing_is_claimed(run):
     cluster = await run.started()
     code, bank, alice, _ = opened(cluster)
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     cluster.kill(*(number for number in cluster.nodes if number != leader))
     done = pay_tool(cluster, "call", "payment.create",
                     json.dumps({"id": str(uuid.uuid4()), "debit": bank, "credit": alice,

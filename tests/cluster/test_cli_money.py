@@ -62,7 +62,7 @@ async def refused_is_1(run):
 @case(60)
 async def unknown_is_3_until_it_is_resolved(run):
     cluster = await run.started(top="request_timeout_ms = 1000")
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     cli = Cli(cluster, nodes=(leader,)).setup()
     others = [number for number in cluster.nodes if number != leader]
     for number in others:

@@ -173,7 +173,7 @@ async def a_log_that_lost_its_tail_is_noticed_all_the_same(run):
     shutil.copytree(raft, raft + ".old")
     cluster.start(victim)
     await cluster.wait_leader()
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     for _ in range(20):
         await client.call("payment.create", payment(book.bank, account, 1))
     await cluster.wait_equal()
@@ -193,7 +193,7 @@ async def while_it_runs_what_the_log_must_have_is_not_forgotten(run):
     victim = await cluster.follower()
     raft = os.path.join(cluster.data_dir(victim), "raft")
     shutil.copytree(raft, raft + ".old")
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     for _ in range(20):
         await client.call("payment.create", payment(book.bank, account, 1))
     await client.call("payment.create", payment(book.bank, account, 1, reference="the last one"))
@@ -228,7 +228,7 @@ def stored_seq(cluster, number):
 
 async def lose_last_commit(run, cluster, victims, with_snapshot):
     """Pays a batch, and restarts the victims with ledger files from before it."""
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     book = await Book.make(client)
     weight = Weight(book, await book.customer(client))
 
@@ -245,7 +245,7 @@ async def lose_last_commit(run, cluster, victims, with_snapshot):
     for _ in range(5):  # a further commit may come before the kill
         await commit()
         files = set(raft_dir(cluster, victims[0]).iterdir())
-        await weight.add(await run.client(cluster, await cluster.leader()), 1)
+        await weight.add(await run.client(cluster, await cluster.any_leader()), 1)
         seq = await commit()
         if with_snapshot:
             await wait_until("a snapshot", 20, snapshot_taken, 0.005)

@@ -110,7 +110,7 @@ async def check_others_go_on(run, cluster, victim, book, account):
 async def a_full_disk_stops_a_follower(run):
     cluster, victim = await with_small_disk(run)
     await not_leading(cluster, victim)
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     book = await Book.make(client)
     account = await book.customer(client)
     await heavy(client, book, account)
@@ -236,7 +236,7 @@ async def a_disk_that_hangs_is_told_by_its_node(run):
     cluster.start(*(number for number in cluster.nodes if number != victim))
     cluster.start(victim, env=env)
     await not_leading(cluster, victim)
-    other = await run.client(cluster, await cluster.leader())
+    other = await run.client(cluster, await cluster.any_leader())
     book = await Book.make(other)
     account = await book.customer(other)
     await cluster.wait_equal()
@@ -276,7 +276,7 @@ async def a_truncated_log_is_noticed(run):
     """Below what the ledger has applied the log's tail is missing: such a node must not vote."""
     cluster = await run.started()
     victim = await cluster.follower()
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     book = await Book.make(client)
     account = await book.customer(client)
     await heavy(client, book, account)

@@ -152,7 +152,7 @@ async def a_machine_put_back_to_a_snapshot_is_told_so(run):
     await pay(client, book, account, 5)
     await taken_in(cluster, victim)
     assert "starting a state transfer" not in cluster.log_text(victim)  # it has kept its ledger
-    cluster.kill(await cluster.leader())
+    cluster.kill(await cluster.any_leader())
     client = await run.client(cluster, await cluster.wait_leader())
     assert await posted(client, account) == 30
     await check_cluster(cluster)

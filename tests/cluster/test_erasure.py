@@ -40,7 +40,7 @@ async def open_books(client):
 
 async def books(run, **options):
     cluster = await run.started(**options)
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     await open_books(client)
     return cluster, client
 

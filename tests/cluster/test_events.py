@@ -108,7 +108,7 @@ async def a_reader_misses_nothing(run):
 async def a_reader_waits_for_what_comes(run):
     """On a node that does not lead; what does not match keeps him waiting."""
     cluster = await run.common()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     other = next(number for number in cluster.nodes if number != leader)
     payer, reader = await run.client(cluster, leader), await run.client(cluster, other)
     book = await Book.make(payer)
@@ -128,7 +128,7 @@ async def a_reader_waits_for_what_comes(run):
 async def events_are_pushed(run):
     """By a node that does not lead, before its ledger's file has them."""
     cluster = await run.common()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     other = next(number for number in cluster.nodes if number != leader)
     payer, reader = await run.client(cluster, leader), await run.client(cluster, other)
     book = await Book.make(payer)

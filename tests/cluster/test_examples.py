@@ -42,7 +42,7 @@ async def the_prepaid_service_passes_its_tests(run):
 
 async def feed_while_the_leader_dies(cluster, command, env, lines):
     """Sends all lines to a program that replies to each, and kills the leader after a third."""
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     program = await asyncio.create_subprocess_exec(*command, env=env, stdin=subprocess.PIPE,
                                                    stdout=subprocess.PIPE)
     program.stdin.write("".join(f"{line}\n" for line in lines).encode())
@@ -136,7 +136,7 @@ async def reaches(path, account, wanted):
 async def a_copy_of_the_balances(run):
     """It is killed between two payments, and so is one of the nodes."""
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, leader)
     book = await Book.make(client)
     alice, bob = await book.customer(client, 1000), await book.customer(client)

@@ -25,7 +25,7 @@ async def payments_through_every_node(run):
 @case()
 async def every_method_through_a_follower(run):
     cluster = await run.common()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     follower = next(number for number in cluster.nodes if number != leader)
     client = await run.client(cluster, follower)
     book = await Book.make(client)
@@ -46,7 +46,7 @@ async def every_method_through_a_follower(run):
 async def order_is_kept_on_one_connection(run):
     """Payments of one connection that follow each other's replies see each other; a batch too."""
     cluster = await run.common()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     follower = next(number for number in cluster.nodes if number != leader)
     client = await run.client(cluster, follower)
     book = await Book.make(client)
@@ -68,7 +68,7 @@ async def five_nodes_survive_two(run):
     stream.start()
     await stream.flowing(200)
     term = stream.newest_term
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     down = [leader, next(number for number in cluster.nodes if number != leader)]
     cluster.kill(*down)
     await stream.term_above(term)
@@ -108,7 +108,7 @@ async def without_a_majority_nothing_is_acknowledged(run):
 async def a_paused_leader_is_replaced(run):
     """It is not dead but silent; when it wakes it must not answer from the past."""
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     old = await run.client(cluster, leader)
     book = await Book.make(old)
     alice = await book.customer(old, 1)

@@ -284,7 +284,7 @@ async def a_body_may_come_in_pieces(run):
 @case()
 async def readyz_tells_when_it_can_not_serve(run):
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     cluster.kill(*(number for number in cluster.nodes if number != leader))
     for _ in range(200):
         status, _, text = await asyncio.to_thread(cluster.http, leader, "GET", "/readyz")

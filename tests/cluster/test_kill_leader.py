@@ -51,7 +51,7 @@ async def twenty_in_a_row(run):
 async def a_follower_killed_is_not_noticed(run):
     """No election, no refusal: payments through the others go on."""
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, leader)
     book = await Book.make(client)
     accounts = [await book.customer(client, overdraft="unlimited") for _ in range(4)]

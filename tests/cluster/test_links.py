@@ -18,7 +18,7 @@ async def ready(cluster, number):
 @case(60)
 async def a_follower_whose_connections_hang_is_back_in_seconds(run):
     async with proxied(run) as (cluster, proxies):
-        leader = await cluster.leader()
+        leader = await cluster.any_leader()
         victim = await cluster.follower()
         client = await run.client(cluster, victim)
         book = await Book.make(client)
@@ -41,7 +41,7 @@ async def a_follower_whose_connections_hang_is_back_in_seconds(run):
 @case(60)
 async def all_connections_may_hang_at_once(run):
     async with proxied(run) as (cluster, proxies):
-        client = await run.client(cluster, await cluster.leader())
+        client = await run.client(cluster, await cluster.any_leader())
         book = await Book.make(client)
         account = await book.customer(client, 500)
         for proxy in proxies.values():

@@ -64,7 +64,7 @@ async def feeds_and_their_events_are_counted(run):
 @case()
 async def counters_count(run):
     cluster = await run.common()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     follower = next(number for number in cluster.nodes if number != leader)
     client = await run.client(cluster, follower)
     book = await Book.make(client)
@@ -92,7 +92,7 @@ async def counters_count(run):
 @case()
 async def elections_count(run):
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     term = (await cluster.metrics(leader))["payledger_term"]
     cluster.kill(leader)
     successor = await cluster.wait_leader()

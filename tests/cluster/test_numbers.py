@@ -112,7 +112,7 @@ async def digest_is_a_function_of_seq(run):
     client = await run.client(cluster, 1)
     await client.call("currency.create", {"code": "EUR", "scale": 2})
     before = await cluster.wait_equal()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     cluster.kill(leader)
     await cluster.wait_leader()
     cluster.start(leader)
@@ -124,7 +124,7 @@ async def digest_is_a_function_of_seq(run):
 async def unknown_is_resolvable(run):
     """The leader is cut off with payments on their way: `unknown`, resolved with the same id."""
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, leader)
     await client.call("currency.create", {"code": "EUR", "scale": 2})
     for name in ("bank", "alice"):

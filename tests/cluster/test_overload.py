@@ -17,7 +17,7 @@ BATCHES = 240
 @case(60)
 async def beyond_its_window_a_session_is_overloaded(run):
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, leader)
     book = await Book.make(client)
     alice = await book.customer(client)
@@ -61,7 +61,7 @@ async def behind_a_long_queue_the_rest_is_refused_early(run):
     """More than the cluster can do: what it takes is done, what it refuses surely is not, and who
     reads is served. Afterwards all is as before."""
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     clients = [await run.client(cluster, number) for number in cluster.nodes for _ in range(2)]
     reader = await run.client(cluster, leader)
     book = await Book.make(reader)
@@ -99,7 +99,7 @@ async def behind_a_long_queue_the_rest_is_refused_early(run):
 @case(60)
 async def a_configured_window_is_kept(run):
     cluster = await run.started(top="session_requests = 4\nrequest_timeout_ms = 1500")
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, leader)
     seq = (await client.call("ledger.info"))["seq"]
     # Reads from the future occupy the window until their deadline.
@@ -135,7 +135,7 @@ async def many_currencies_stop_nobody(run):
 async def a_stopping_node_says_so(run):
     """shutting_down is surely not executed; what was accepted is brought to its end."""
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, leader)
     other = await run.client(cluster, next(n for n in cluster.nodes if n != leader))
     book = await Book.make(client)
@@ -171,7 +171,7 @@ async def a_stopping_node_says_so(run):
 async def one_client_in_bulk_stops_nobody(run):
     """One request at a time, of 51,200 legs: the others wait a moment, and none is refused."""
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     hog, client = await run.client(cluster, leader), await run.client(cluster, leader)
     book = await Book.make(client)
     alice = await book.customer(client)

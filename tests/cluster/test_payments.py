@@ -265,7 +265,7 @@ async def ledger_info_and_digest(run):
 @case()
 async def cluster_status(run):
     cluster = await run.common()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     for number in cluster.nodes:
         client = await run.client(cluster, number)
 

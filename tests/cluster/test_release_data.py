@@ -197,7 +197,7 @@ async def level_one_rejects_other_spellings_of_references_for_good(run):
     for number in cluster.nodes:
         cluster.vouch(number, check=True)
     follower = await started(run, cluster)
-    for client in (follower, await run.client(cluster, await cluster.leader())):
+    for client in (follower, await run.client(cluster, await cluster.any_leader())):
         await check_odd_references(client, items_too=True)
     await follower.settled("cluster.upgrade", {})
     await follower.call("payment.create", payment("bank:A", "shop:A", 1, reference="a\tb"))

@@ -34,7 +34,7 @@ async def pay_heavily(client, book, account):
 @case(90)
 async def a_node_behind_the_log_counts_only_after_its_transfer(run):
     cluster = await run.started(nodes=3, raft="snapshot_mb = 1  snapshot_trailing = 4")
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     late, other = (number for number in cluster.nodes if number != leader)
     client = await run.client(cluster, leader)
     book = await Book.make(client)
@@ -64,7 +64,7 @@ async def a_node_behind_the_log_counts_only_after_its_transfer(run):
 async def restart_leaders(run, nodes, rounds):
     """Every stop must raise the term by one, and end only when the successor has won."""
     cluster = await run.started(nodes=nodes)
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     book = await Book.make(client)
     stream = Stream(cluster, book,
                     [await book.customer(client, overdraft="unlimited") for _ in range(4)], 30)

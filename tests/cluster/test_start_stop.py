@@ -160,7 +160,7 @@ async def formatted_again_it_is_told_what_it_lost(run):
     """A wiped node has forgotten its votes: under its old id it must never take part again. The
     others know that its log had begun, also after they were all restarted."""
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, leader)
     book = await Book.make(client)
     account = await book.customer(client, 500)
@@ -294,7 +294,7 @@ async def an_open_private_key_is_warned_of(run):
 @case(60)
 async def without_a_majority_the_log_says_who_is_missing(run):
     cluster = await run.started()
-    rest = await cluster.leader()
+    rest = await cluster.any_leader()
     gone = [number for number in cluster.nodes if number != rest]
     cluster.kill(*gone)
 
@@ -339,14 +339,14 @@ async def second_instance_is_refused(run):
 async def sigterm_stops_within_5_s(run):
     """Also in the middle of payments, as leader and as follower; nothing is lost by it."""
     cluster = await run.started()
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     book = await Book.make(client)
     accounts = [await book.customer(client, overdraft="unlimited") for _ in range(4)]
     await client.close()
     stream = Stream(cluster, book, accounts)
     stream.start()
     await stream.flowing(100)
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     for number in (leader, next(n for n in cluster.nodes if n != leader)):
         term = stream.newest_term
         begin = asyncio.get_running_loop().time()

@@ -166,7 +166,7 @@ async def nobody_reads_the_log(run):
 async def a_leader_without_time_hands_over(run):
     """Stopped and continued in turns it is never silent for long enough to be deposed."""
     cluster = await run.started()
-    leader = await cluster.leader()
+    leader = await cluster.any_leader()
     client = await run.client(cluster, next(one for one in cluster.nodes if one != leader))
     book = await Book.make(client)
     payee = await book.customer(client)

@@ -133,7 +133,7 @@ def log_time(text):
 async def a_state_is_confirmed_as_it_was(run):
     """What the nodes say that are asked about a copy."""
     cluster, book, account = await filled(run)
-    target = await cluster.leader()
+    target = await cluster.any_leader()
     sender = next(number for number in cluster.nodes if number != target)
     client = await run.client(cluster, target)
     state = await client.call("ledger.info")

@@ -140,7 +140,7 @@ async def a_new_cluster_begins_at_the_newest_level(run):
 async def a_state_is_copied_between_store_formats(run):
     new = next_build(run)
     cluster = await run.started()
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     await (await Book.make(client)).customer(client, 500)
     for givers, taker in ((run.build, new), (new, run.build)):
         end = await cluster.wait_equal()
@@ -160,7 +160,7 @@ async def a_state_is_copied_between_store_formats(run):
 async def a_ledger_that_can_not_be_made_anew_is_fetched(run):
     new = next_build(run)
     cluster = await run.started()
-    client = await run.client(cluster, await cluster.leader())
+    client = await run.client(cluster, await cluster.any_leader())
     account = await (await Book.make(client)).customer(client, 500)
     end = await cluster.wait_equal()
     victim = await cluster.follower()
