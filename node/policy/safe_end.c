@@ -123,3 +123,21 @@ struct safe_end safe_end_of_both(const struct safe_end *a, const struct safe_end
     both.needs_term = a->needs_term || b->needs_term;
     return both;
 }
+
+/*
+ * The reports that an odd number of voters needs are a majority of them, so they could elect the
+ * longer log. With an even number they are only half, and its last change may not be committed.
+ */
+struct safe_end safe_end_of_newer(const struct safe_end *own, const struct safe_end *newer,
+                                  uint32_t voters, struct consensus_end end)
+{
+    const bool is_proved = voters % 2 == 1 && !consensus_end_before(&end, &newer->end);
+    struct safe_end both = *newer;
+    both.end = is_proved ? earlier(own->end, end) : own->end;
+    both.longest_up = later(own->longest_up, newer->longest_up);
+    both.needs_term = own->needs_term || newer->needs_term;
+    if (voters % 2 == 0 && both.absent == 0) {
+        both.absent = own->absent;
+    }
+    return both;
+}

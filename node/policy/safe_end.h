@@ -48,4 +48,8 @@ struct consensus_end safe_end_of_leader(const struct log_report *report, uint64_
 /* What holds if either of two sets of voters may have committed the lost entries. */
 struct safe_end safe_end_of_both(const struct safe_end *a, const struct safe_end *b);
 
+/* Adds what the reports prove for the `voters` of a peer whose longer log stops at `end`. */
+struct safe_end safe_end_of_newer(const struct safe_end *own, const struct safe_end *newer,
+                                  uint32_t voters, struct consensus_end end);
+
 #endif

@@ -184,26 +184,24 @@ static struct log_report report_of(const struct node *node, const struct peer_st
 }
 
 /*
- * This log may list outdated voters. A peer whose list may be newer reports if it has no quorum.
- * A log that lacks the marked change has no newer list, however long it is.
+ * This log may list outdated voters. Returns the peer with the longest log among those that could
+ * lead and may have a newer list, or NULL. A log that lacks the marked change has no newer list.
  */
-static bool newer_voter_has_quorum(const struct node *node, uint64_t now_ns)
+static const struct peer_state *newer_voter(const struct node *node, uint64_t now_ns)
 {
-    struct consensus_members members;
-    consensus_members(node->consensus, &members);
-    const struct consensus_end stored = consensus_stored_end(node->consensus);
+    const struct peer_state *newest = NULL;
+    struct consensus_end longest = consensus_stored_end(node->consensus);
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
         const struct log_report report = report_of(node, peer, peer->log.raft_id, now_ns);
-        const uint64_t index = peer->log.members_index; /* 0: it is not known to be committed */
         if (report.is_reachable && !report.is_cut_off && !report.is_replaced &&
-            !report.is_earlier && consensus_end_before(&stored, &report.end) &&
-            !consensus_end_before(&report.end, &node->short_log->change.at) &&
-            (peer->is_guest || index == 0 || index > members.index)) {
-            return true;
+            !report.is_earlier && consensus_end_before(&longest, &report.end) &&
+            !consensus_end_before(&report.end, &node->short_log->change.at)) {
+            newest = peer;
+            longest = report.end;
         }
     }
-    return false;
+    return newest;
 }
 
 static struct safe_end voters_judge(struct node *node, const struct consensus_voters *voters,
@@ -257,30 +255,32 @@ static struct safe_end reports_judge(struct node *node, uint64_t now_ns)
     return safe_end_of_both(&after, &before);
 }
 
-/* A leader's log is a safe end even if this log does not list it as a voter yet. */
-static void leaders_heed(struct node *node, uint64_t now_ns)
+/* Release 0.4.0 sends no voters. It only reports if it hears no quorum of them. */
+static bool may_know_other_voters(const struct node *node, const struct peer_state *peer)
 {
-    struct short_log *state = node->short_log;
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        const struct peer_state *peer = &node->peers[i];
-        const struct log_report report = report_of(node, peer, peer->log.raft_id, now_ns);
-        state->safe = safe_end_of_leader(&report, state->term, state->safe);
-    }
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    const uint64_t index = peer->log.members_index; /* 0: it is not known to be committed */
+    return peer->is_guest || index == 0 || index > members.index;
 }
 
-/* An outdated list of voters can name a removed node, so one of cluster.conf is preferred. */
-static uint32_t absent_member(struct node *node, uint32_t absent, uint64_t now_ns)
+static struct safe_end newest_judge(struct node *node, uint64_t now_ns)
 {
-    uint32_t member = absent;
-    for (uint32_t i = 0; i < node->config->nodes_count; i++) {
-        const uint32_t id = node->config->nodes[i].id;
-        const struct peer_state *peer = node_peer(node, id);
-        if (id == absent) {
-            return absent;
-        }
-        member = peer != NULL && !peer_reachable(peer, now_ns) ? id : member;
+    struct safe_end own = reports_judge(node, now_ns);
+    const struct peer_state *peer = newer_voter(node, now_ns);
+    if (peer == NULL || MUTANT("outdated-voters-judge")) {
+        return own;
     }
-    return member;
+    const struct consensus_voters *voters = &peer->log.voters;
+    const struct log_report report = report_of(node, peer, peer->log.raft_id, now_ns);
+    own.end = safe_end_of_leader(&report, node->short_log->term, own.end);
+    if (voters->count == 0) {
+        own.has_quorum = own.has_quorum || may_know_other_voters(node, peer);
+        return own;
+    }
+    voters_meet(node, voters);
+    const struct safe_end newer = voters_judge(node, voters, false, now_ns);
+    return safe_end_of_newer(&own, &newer, voters->count, report.end);
 }
 
 static uint64_t wait_ms(const struct node *node)
@@ -354,16 +354,12 @@ static void restriction_tick(struct node *node, const struct safe_end *found, ui
         node->gossip_at_ns = 0;
     }
     state->needs_term = is_stuck && found->needs_term;
-    const bool is_blocked = is_stuck && found->absent != 0 &&
-                            (found->has_quorum || newer_voter_has_quorum(node, now_ns));
+    const bool is_blocked = is_stuck && found->absent != 0 && found->has_quorum;
     const struct consensus_end stored = consensus_stored_end(node->consensus);
     const bool may_lead = !consensus_end_before(&stored, &found->longest_up);
     const uint32_t copy = rejoin_copy_after(node, may_lead ? stored : found->longest_up);
     state->awaits_copy = copy != 0;
-    const bool is_outdated = is_blocked && !found->has_quorum;
-    const uint32_t absent =
-        is_outdated ? absent_member(node, found->absent, now_ns) : found->absent;
-    const uint32_t awaited = copy != 0 ? copy : absent != 0 ? absent : found->slowest;
+    const uint32_t awaited = copy != 0 ? copy : found->absent != 0 ? found->absent : found->slowest;
     const bool proceeds = wait_tick(node, is_leaderless, is_blocked, now_ns / 1000000);
     if (proceeds && !state->proceeds) {
         log_warn(PART,
@@ -400,10 +396,9 @@ void short_log_tick(struct node *node)
         restriction_end(node);
         return;
     }
-    const struct safe_end found = reports_judge(node, now_ns);
+    const struct safe_end found = newest_judge(node, now_ns);
     assert(found.end.term != 0 && found.end.term <= state->term + 1);
     state->safe = consensus_end_before(&found.end, &state->safe) ? found.end : state->safe;
-    leaders_heed(node, now_ns);
     const struct consensus_end stored = consensus_stored_end(node->consensus);
     if (leads || !consensus_end_before(&stored, &state->safe)) {
         restriction_end(node);

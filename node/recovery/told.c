@@ -473,6 +473,9 @@ void told_send(struct node *node, const struct peer_state *peer)
                 .vouches = promote_vouches(node, peer),
                 .is_member = consensus_is_member(&members, peer->log.raft_id),
                 .stands_aside = !votes || node->told->accused || contradiction_holds(node)}};
+    if (item.log.end.index == consensus_last_index(node->consensus)) {
+        item.log.voters = voters;
+    }
     short_log_report(node, &item.log);
     peer_item(node, peer->id, &item);
 }
@@ -543,6 +546,7 @@ void told_on_log(struct node *node, uint32_t id, const struct link_log *told)
     log->term = told->term;
     log->is_cut_off = told->is_cut_off;
     log->vouches = told->vouches;
+    log->voters = told->voters;
     log->stands_aside = told->stands_aside;
     log->ask = (struct rejoin_ask){0};
     log->asks_until_ms = 0;

@@ -207,6 +207,21 @@ static void log_write(struct buffer *out, const struct link_log *log)
     write_u8(out, log->stands_aside ? 1 : 0);
     write_u8(out, log->is_cut_off ? 1 : 0);
     write_u8(out, log->vouches ? 1 : 0);
+    write_u8(out, (uint8_t)log->voters.count);
+    for (uint32_t i = 0; i < log->voters.count; i++) {
+        write_u64(out, log->voters.raft_ids[i]);
+    }
+}
+
+static void voters_read(struct reader *reader, struct consensus_voters *voters)
+{
+    const uint8_t count = read_u8(reader);
+    reader->failed = reader->failed || count > MEMBERS_MAX;
+    while (voters->count < count && !reader->failed) {
+        const uint64_t raft_id = read_u64(reader);
+        reader->failed = reader->failed || consensus_number(raft_id) == 0;
+        voters->raft_ids[voters->count++] = raft_id;
+    }
 }
 
 static void log_read(struct reader *reader, struct link_log *log)
@@ -230,6 +245,9 @@ static void log_read(struct reader *reader, struct link_log *log)
     }
     if (reader_left(reader) > 0) {
         log->vouches = read_u8(reader) == 1;
+    }
+    if (reader_left(reader) > 0) {
+        voters_read(reader, &log->voters);
     }
     if (log->run == 0) {
         reader->failed = true;

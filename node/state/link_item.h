@@ -62,6 +62,7 @@ struct link_log {
     bool is_cut_off;      /* the sender hears no quorum */
     /* Since 0.5.0. The sender hears every node that it knows, and the receiver's log is longest. */
     bool vouches;
+    struct consensus_voters voters; /* as of `end`; none while a write is under way */
 };
 
 /* Disk and map of a node. */

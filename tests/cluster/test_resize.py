@@ -107,7 +107,7 @@ async def waits_after_lost_growth(run, changes, knows_peers):
         cluster.pause(number)
     cluster.start(1, config=None if knows_peers else alone)
     await ledger.logged(1, "no leader for 10 s")
-    await reported_wait(cluster, 1, "vote_withheld", 2)
+    await reported_wait(cluster, 1, "vote_withheld", "[23]")
     assert cluster.log_text(1).count("role=leader") == 2
     return ledger
 
@@ -221,6 +221,27 @@ async def a_quorum_pays_although_one_node_missed_the_shrink(run):
     assert await votes(cluster, 3, 1, 2, 3)
 
 
+@case(120, slow=True)
+async def a_node_that_missed_the_shrink_does_not_wait_for_removed_nodes(run):
+    ledger = await Ledger.start(run, nodes=5, raft="peer_wait_seconds = 0")
+    cluster = ledger.cluster
+    await cluster.lead(1)
+    cluster.kill(2)
+    members_command(cluster, "remove", 4, 5)
+    for number in (4, 5):
+        await cluster.wait_exit(number, 30)
+        del cluster.nodes[number]
+    cluster.write_config()
+    await ledger.pay()
+    cluster.kill(1, 3)
+    reboot(cluster, 1, 2)
+    cluster.start(1, 2)
+    await ledger.logged(1, "serves clients", 2)
+    join(cluster, 3)
+    await all_spare(cluster, 60)
+    assert await posted(await run.client(cluster, 2), ledger.account) == ledger.paid
+
+
 async def fetches_with_outdated_voters(run):
     """Node 1 misses the change from 1, 2, 3 to 1, 4, 5. It elects node 4 while node 5 is absent,
     and restarts for a state transfer before its log has the new voters."""
@@ -252,7 +273,8 @@ async def fetches_with_outdated_voters(run):
 async def a_node_with_outdated_voters_elects_its_last_leader_again(run):
     ledger = await fetches_with_outdated_voters(run)
     await ledger.logged(1, "votes normally again")
-    ledger.cluster.resume(5)
+    ledger.cluster.kill(5)
+    ledger.cluster.start(5)
     await ledger.check()
 
 

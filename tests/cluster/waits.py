@@ -1,5 +1,6 @@
 """Waits for an absent node: what status says about them, and the command that ends them."""
 import pathlib
+import re
 
 from cluster import wait_until
 from journal_transfer import sealed
@@ -16,14 +17,15 @@ def reboot(cluster, *numbers):
 
 
 async def reported_wait(cluster, asked, code, absent):
-    """Waits until status names the absent node and the command. Returns the waiting node."""
+    """Waits until status names the absent node (a number or a pattern) and the command. Returns
+    the waiting node."""
     command = f"payledgerd proceed --without {absent}"
 
     async def reported():
         status = await cluster.status(asked)
-        assert command in status["summary"], status["summary"]
+        assert re.search(command, status["summary"]), status["summary"]
         return next((problem["node"] for problem in status["problems"]
-                     if problem["code"] == code and command in problem["text"]), None)
+                     if problem["code"] == code and re.search(command, problem["text"])), None)
     return await wait_until(f"the problem {code}", 40, reported)
 
 

@@ -144,6 +144,25 @@ static void two_sets_of_voters_need_the_reports_of_both(void **state)
     assert_true(one.end.index == 10 && both.end.term == TERM + 1 && both.absent == 3);
 }
 
+static void an_odd_number_of_newer_voters_proves_their_log(void **state)
+{
+    (void)state;
+    const struct consensus_end longest = {TERM, 12};
+    const struct log_reports outdated = reports_of(5, (uint64_t[]){12, 10, 0, 0});
+    const struct safe_end own = safe_end_find(&outdated);
+    assert_int_equal(own.end.term, TERM + 1);
+    const struct log_reports three = reports_of(3, (uint64_t[]){12, 10});
+    struct safe_end newer = safe_end_find(&three);
+    assert_int_equal(safe_end_of_newer(&own, &newer, 3, longest).end.index, 12);
+    /* A still longer log may have other voters. */
+    assert_int_equal(safe_end_of_newer(&own, &newer, 3, (struct consensus_end){TERM, 10}).end.term,
+                     TERM + 1);
+    const struct log_reports two = reports_of(2, (uint64_t[]){12});
+    newer = safe_end_find(&two);
+    const struct safe_end even = safe_end_of_newer(&own, &newer, 2, longest);
+    assert_true(even.end.term == TERM + 1 && even.has_quorum && even.absent == own.absent);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -158,6 +177,7 @@ int main(void)
         cmocka_unit_test(a_cut_off_voter_counts_only_for_a_log_that_reaches_its_own),
         cmocka_unit_test(without_an_absent_voter_the_slowest_is_named),
         cmocka_unit_test(two_sets_of_voters_need_the_reports_of_both),
+        cmocka_unit_test(an_odd_number_of_newer_voters_proves_their_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
