@@ -147,16 +147,6 @@ static void waiting_tell(const struct node *node, bool runs_twice)
                      : "");
 }
 
-static struct rejoin_answer answer_read(const struct copy_question *question)
-{
-    const uint32_t size = get_u32(question->answer + COPY_RESUME_BYTES);
-    return (struct rejoin_answer){
-        .verdict = question->answered ? (enum copy_verdict)question->answer[0] : COPY_DENIED,
-        .term = get_u64(question->answer + 1),
-        .members = {(const char *)question->answer + COPY_RESUME_BYTES + 4,
-                    size <= COPY_MEMBERS_FILE_BYTES ? size : 0}};
-}
-
 /* Asks those that cluster.conf names now: it may have been reloaded. True: this node runs twice. */
 static bool leader_seek(struct node *node, const struct rejoin_ask *ask)
 {
@@ -171,7 +161,7 @@ static bool leader_seek(struct node *node, const struct rejoin_ask *ask)
         struct copy_question question = {.size = COPY_ASK_BYTES};
         copy_rejoin_put(question.bytes, ask);
         copy_question_ask(node, &options, peer, &question);
-        const struct rejoin_answer answer = answer_read(&question);
+        const struct rejoin_answer answer = copy_rejoin_answer(&question);
         runs_twice = runs_twice || answer.verdict == COPY_RUNS_TWICE;
         if (node->stop == STOP_NO) {
             rejoin_heed(node, peer, ask, &answer);

@@ -36,6 +36,7 @@ struct survey {
     bool fails;
     bool is_repaired;
     struct log_remains remains;
+    struct text peer_members;
     bool loads;
     /* The segment that is being read. */
     bool is_open;
@@ -422,6 +423,24 @@ static bool snapshots_abandon(struct survey *survey)
     return done;
 }
 
+/* libraft ignores the changes of members up to the index that a snapshot states for them. */
+static bool members_rewind(struct survey *survey)
+{
+    struct snapshot_meta own = {0};
+    const uint64_t index = survey->position->index > 0 ? survey->position->index : 1;
+    if (!snapshot_meta_read(survey->dir_fd, MEMBERS_FILE, "", &own) || own.index <= index) {
+        return true;
+    }
+    struct text file = survey->peer_members;
+    if (file.size == 0) {
+        const struct text members = {(const char *)own.bytes + META_HEADER_BYTES,
+                                     own.size - META_HEADER_BYTES};
+        snapshot_meta_update(&survey->members, index, members);
+        file = (struct text){(const char *)survey->members.bytes, survey->members.size};
+    }
+    return segment_store(survey->dir_fd, MEMBERS_FILE, (const uint8_t *)file.data, file.size);
+}
+
 static bool survey_run(const char *raft_path, struct survey *survey,
                        bool (*run)(struct survey *survey))
 {
@@ -483,7 +502,9 @@ bool log_abandon(const char *raft_path, const struct position *position, bool lo
                       segments_abandon);
 }
 
-bool log_snapshots_abandon(const char *raft_path, const struct position *position)
+bool log_rewind(const char *raft_path, const struct position *position, struct text members)
 {
-    return survey_run(raft_path, &(struct survey){.position = position}, snapshots_abandon);
+    struct survey survey = {.position = position, .peer_members = members};
+    return survey_run(raft_path, &survey, members_rewind) &&
+           survey_run(raft_path, &survey, snapshots_abandon);
 }

@@ -43,7 +43,10 @@ bool log_is_marked_torn(int dir_fd);
  */
 bool log_abandon(const char *raft_path, const struct position *position, bool loads);
 
-/* Renames the snapshots after `position` to lost-NAME. False with errno if a write fails. */
-bool log_snapshots_abandon(const char *raft_path, const struct position *position);
+/*
+ * Gives up the history after `position`: later snapshots are renamed to lost-NAME, and later
+ * members are replaced with the file `members` of a peer, if that is not empty. False with errno.
+ */
+bool log_rewind(const char *raft_path, const struct position *position, struct text members);
 
 #endif

@@ -59,6 +59,7 @@ void short_log_close(struct node *node);
 struct resume_need {
     struct resume_facts facts; /* without can_refill and leader_runs */
     uint32_t absent;           /* the voter of has_absent */
+    bool lacks_two;            /* without that voter, a quorum needs the faulty node and another */
 };
 
 struct resume_need resume_need(const struct node *node, uint32_t faulty);

@@ -41,14 +41,19 @@ struct resume_need resume_need(const struct node *node, uint32_t faulty)
     }
     /* A short log may list outdated voters, so its node goes by whether a peer hears a quorum. */
     const bool is_own = faulty == node->id && !MUTANT("short-log-counts-voters");
-    /* A new incarnation without a log gets its vote from the node that resumes (promote.c). */
-    const bool is_new = !is_own && !node->votes && consensus_last_index(node->consensus) == 0;
-    need.facts.is_needed =
-        node->leader == 0 &&
-        (others + 1 == quorum || (is_own && has_candidate) || (is_new && others + 2 == quorum));
+    need.facts.is_needed = node->leader == 0 && (others + 1 == quorum || (is_own && has_candidate));
+    need.lacks_two = node->leader == 0 && need.absent != 0 && others + 2 == quorum;
     need.facts.has_absent = need.absent != 0;
     need.facts.is_commanded = waiver_node(node) != 0;
     return need;
+}
+
+/* A node that has just rejoined gets its vote from one whose log reaches its ledger (promote.c). */
+static bool could_be_promoted(const struct node *node, const struct rejoin_ask *ask)
+{
+    const uint64_t index = ledger_thread_position(node->ledger_thread).index;
+    return !node->votes && consensus_last_index(node->consensus) == 0 && index != 0 &&
+           index <= ask->index;
 }
 
 static struct resume_need need_of(const struct node *node, const struct peer_state *asker)
@@ -58,7 +63,12 @@ static struct resume_need need_of(const struct node *node, const struct peer_sta
         return (struct resume_need){0};
     }
     struct resume_need need = resume_need(node, asker->id);
-    need.facts.leader_runs = short_log_led_term(node) >= ask->term;
+    need.facts.is_needed = need.facts.is_needed || (need.lacks_two && could_be_promoted(node, ask));
+    if ((ask->flags & ASKER_HAS_GAP) != 0) {
+        need.facts.is_needed = need.facts.is_needed && need.facts.has_absent;
+    } else {
+        need.facts.leader_runs = short_log_led_term(node) >= ask->term;
+    }
     return need;
 }
 

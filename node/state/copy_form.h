@@ -119,7 +119,8 @@ enum asker_flag {
     ASKER_IS_FAULTY = 1, /* it is the one faulty node of the fault model */
     ASKER_IS_COPY = 2,
     ASKER_CAN_RESUME = 4,
-    ASKER_LACKS_MEMBERS = 8
+    ASKER_LACKS_MEMBERS = 8,
+    ASKER_HAS_GAP = 16 /* its log is intact, so only the operator may let it resume */
 };
 
 struct rejoin_ask {

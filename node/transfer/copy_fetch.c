@@ -10,8 +10,7 @@
  * If no peer sends anything, all may be waiting. A node whose ledger counts as corrupt then checks
  * it in full, because a crash or a flipped bit in memory may have left it intact. Failing that, it
  * rebuilds the ledger from its own journal (redecide.c). Only then does it accept a state that is
- * older than its own. If its log does not reach back to that state, it also asks to do without it
- * (gap.c).
+ * older than its own. gap.c handles a Raft snapshot that is then ahead of the ledger.
  */
 #include "node/transfer/transfer.h"
 
@@ -526,7 +525,8 @@ static enum status round_run(struct node *node, const struct consensus_options *
             status = STATUS_NOT_FOUND;
         } else if (own_is_enough(&fetch)) {
             status = STATUS_OK;
-        } else if (fetch.was_declined && fetch.download.own_is_sound && fetch_in_vain(&fetch)) {
+        } else if (!options.offered && fetch.was_declined && fetch.download.own_is_sound &&
+                   fetch_in_vain(&fetch)) {
             fetch.was_declined = false;
             gap_ask(node, consensus, fetch.peer, &fetch.download.options.own);
         }

@@ -24,6 +24,16 @@ struct rejoin_ask copy_rejoin_get(const uint8_t bytes[COPY_ASK_BYTES])
     return ask;
 }
 
+struct rejoin_answer copy_rejoin_answer(const struct copy_question *question)
+{
+    const uint32_t size = get_u32(question->answer + COPY_RESUME_BYTES);
+    return (struct rejoin_answer){
+        .verdict = question->answered ? (enum copy_verdict)question->answer[0] : COPY_DENIED,
+        .term = get_u64(question->answer + 1),
+        .members = {(const char *)question->answer + COPY_RESUME_BYTES + 4,
+                    size <= COPY_MEMBERS_FILE_BYTES ? size : 0}};
+}
+
 size_t copy_answer_bytes(uint8_t verdict)
 {
     return verdict == COPY_NOT_REACHED || verdict == COPY_AHEAD ? COPY_BEHIND_BYTES

@@ -5,6 +5,7 @@
 #ifndef NODE_COPY_QUESTION_H
 #define NODE_COPY_QUESTION_H
 
+#include "node/recovery/recovery.h"
 #include "node/state/copy_form.h"
 #include "node/state/internal.h"
 
@@ -23,6 +24,9 @@ struct copy_question {
 void copy_rejoin_put(uint8_t bytes[COPY_ASK_BYTES], const struct rejoin_ask *ask);
 /* A copy's log that ends before its ledger reads as one that ends there. */
 struct rejoin_ask copy_rejoin_get(const uint8_t bytes[COPY_ASK_BYTES]);
+
+/* Its members point into the question. */
+struct rejoin_answer copy_rejoin_answer(const struct copy_question *question);
 
 /* The size of an answer that begins with this verdict. */
 size_t copy_answer_bytes(uint8_t verdict);

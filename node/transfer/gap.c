@@ -1,5 +1,5 @@
 /*
- * A node whose log begins after its ledger needs a state transfer. If only absent nodes have that
+ * A node whose snapshot is ahead of its ledger needs a state transfer. If only absent nodes have that
  * state, the node asks its peers what a quarantined node asks. They then name an absent node, and
  * on the operator's command they let this node give up the entries that it cannot apply.
  */
@@ -21,13 +21,15 @@ void gap_ask(struct node *node, const struct consensus_options *options, uint32_
     const char *path = datadir_raft_path(node->dir);
     struct rejoin_ask ask = {.index = own->index, .term = log_abandon_look(path, own, true).term};
     ask.term = datadir_is_doubted(node->dir) ? 0 : ask.term;
-    ask.flags = ASKER_IS_FAULTY | (ask.term != 0 ? ASKER_CAN_RESUME : 0U);
+    ask.flags = ASKER_IS_FAULTY | ASKER_HAS_GAP | ASKER_LACKS_MEMBERS |
+                (ask.term != 0 ? ASKER_CAN_RESUME : 0U);
     struct copy_question question = {.size = COPY_ASK_BYTES};
     copy_rejoin_put(question.bytes, &ask);
     copy_question_ask(node, options, peer, &question);
-    const bool resumes = question.answer[0] == COPY_RESUME && ask.term != 0;
-    if (!question.answered || node->stop != STOP_NO ||
-        (!resumes && question.answer[0] != COPY_LEADS)) {
+    const struct rejoin_answer answer = copy_rejoin_answer(&question);
+    /* Release 0.4.0 ignores the flags, and its COPY_RESUME needs no command. */
+    const bool resumes = answer.verdict == COPY_RESUME_MEMBERS && ask.term != 0;
+    if (node->stop != STOP_NO || (!resumes && answer.verdict != COPY_LEADS)) {
         return;
     }
     /* After a crash at this point, the log's snapshot brings the marker back. */
@@ -40,7 +42,7 @@ void gap_ask(struct node *node, const struct consensus_options *options, uint32_
     log_warn(PART, "giving up the state after raft index %llu, which no running node has",
              (unsigned long long)own->index);
     node_give_up(node);
-    if (datadir_doubt_write_log_only(node->dir) != STATUS_OK || !log_snapshots_abandon(path, own)) {
+    if (datadir_doubt_write_log_only(node->dir) != STATUS_OK || !log_rewind(path, own, answer.members)) {
         fail_stop(EXIT_DISK, PART, "cannot set the Raft snapshot aside: %s", strerror(errno));
     }
     node_restart(node);
