@@ -22,25 +22,42 @@ void promote_open(struct node *node)
     node->promote = node_state_new(node, sizeof(*node->promote));
 }
 
+/* After a state transfer, the log is behind the ledger until a leader sends its snapshot. */
+static bool is_log_behind(const struct node *node)
+{
+    return consensus_last_index(node->consensus) <
+           ledger_thread_position(node->ledger_thread).index;
+}
+
+/* The end of the log, or of the one that this node would begin at its ledger. */
+static struct consensus_end end_of(const struct node *node)
+{
+    const struct position position = ledger_thread_position(node->ledger_thread);
+    const bool can_begin = consensus_last_index(node->consensus) != 0 &&
+                           position.term <= consensus_term(node->consensus);
+    return is_log_behind(node) && can_begin ? (struct consensus_end){position.term, position.index}
+                                            : consensus_stored_end(node->consensus);
+}
+
 /* A ledger that is ahead of this log would pass over the entries that follow it. */
 static bool can_rejoin(const struct node *node, const struct peer_state *peer)
 {
     const struct rejoin_ask *ask = rejoin_ask_of(node, peer);
     return ask != NULL && (ask->flags & (ASKER_IS_FAULTY | ASKER_IS_COPY)) != 0 &&
-           (ask->flags & ASKER_CAN_RESUME) == 0 &&
-           ask->index <= consensus_last_index(node->consensus);
+           (ask->flags & ASKER_CAN_RESUME) == 0 && ask->index <= end_of(node).index;
 }
 
 /* Of equal logs, the one with the lowest node number counts as the longest. */
 static bool has_longest_log(const struct node *node, uint64_t now_ns)
 {
-    const struct consensus_end own = consensus_stored_end(node->consensus);
+    const struct consensus_end own = end_of(node);
     bool is_longest =
         own.index != 0 && ledger_thread_position(node->ledger_thread).index <= own.index;
     for (uint32_t i = 0; i < node->peers_count && !MUTANT("any-log-promotes"); i++) {
         const struct peer_state *peer = &node->peers[i];
-        const bool is_longer = peer->id < node->id ? !consensus_end_before(&peer->log.end, &own)
-                                                   : consensus_end_before(&own, &peer->log.end);
+        const bool is_longer = is_log_behind(node)   ? peer->log.end.index >= own.index
+                               : peer->id < node->id ? !consensus_end_before(&peer->log.end, &own)
+                                                     : consensus_end_before(&own, &peer->log.end);
         is_longest = is_longest && !(peer_reachable(peer, now_ns) &&
                                      (is_longer || peer->status.index > own.index));
     }
@@ -92,7 +109,7 @@ static bool has_lasted(const struct node *node, uint64_t ms)
 /* The original of a copy may still be sound, and `moved` would keep its vote. */
 static bool needs_no_command(const struct node *node)
 {
-    return node->promote->plan.is_lossless && rejoin_copy(node) == 0;
+    return node->promote->plan.is_lossless && rejoin_copy(node) == 0 && !is_log_behind(node);
 }
 
 uint32_t promote_awaited(const struct node *node)
@@ -132,6 +149,10 @@ void promote_tick(struct node *node, uint64_t now_ns)
         promote->since_ns = now_ns;
     }
     if (!is_due(node, now_ns) || promote->plan.awaits_rejoin) {
+        return;
+    }
+    if (is_log_behind(node)) {
+        resume_run(node, 0, TEXT(""));
         return;
     }
     uint64_t term = consensus_term(node->consensus);

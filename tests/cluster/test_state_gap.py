@@ -1,4 +1,5 @@
-"""Node 2 is faulty, node 3 is behind, and node 1, which has every payment, is absent."""
+"""Node 1 has every payment and is absent. No running node has both a ledger and a log for it."""
+import asyncio
 import pathlib
 import shutil
 
@@ -8,10 +9,21 @@ from cluster import wait_until
 from harness import case
 from health import all_spare
 from lmdb_pages import committed, ledger_path
-from raft_files import Ledger, batches, open_segment, overwrite
+from membership import add_nodes, join, votes
+from raft_files import Ledger, batches, flip, open_segment, overwrite
+from rollback import pay
 from waits import proceed, reported_wait
 
+SHORT_LOG = "snapshot_seconds = 1  snapshot_trailing = 1"
 SNAPSHOTS = "payledger_snapshots_taken_total"
+
+
+async def compacted(cluster, number):
+    before = (await cluster.metrics(number))[SNAPSHOTS]
+
+    async def risen():
+        return (await cluster.metrics(number))[SNAPSHOTS] >= before + 2
+    await wait_until(f"node {number} to compact its log", 20, risen)
 
 
 async def node_3_rejoins(ledger):
@@ -23,9 +35,9 @@ async def node_3_rejoins(ledger):
     await ledger.logged(3, "rejoins as a new member")
 
 
-async def node_1_leaves(run, rejoins):
+async def node_1_leaves(run, rejoins, grows):
     """Stops all nodes. Node 3 has one payment of two, and with `rejoins` it has no log."""
-    ledger = await Ledger.start(run, 1, raft="snapshot_seconds = 1  snapshot_trailing = 1")
+    ledger = await Ledger.start(run, 1, raft=SHORT_LOG)
     cluster = ledger.cluster
     await cluster.lead(1)
     await ledger.stop(3)
@@ -34,11 +46,16 @@ async def node_1_leaves(run, rejoins):
                                                 reference="only on nodes 1 and 2"))
     ledger.paid += 1
     await ledger.pay(5)
-    before = (await cluster.metrics(2))[SNAPSHOTS]
-
-    async def compacted():
-        return (await cluster.metrics(2))[SNAPSHOTS] >= before + 2
-    await wait_until("node 2 to compact its log", 20, compacted)
+    await compacted(cluster, 2)
+    if grows:
+        add_nodes(cluster, 4, 5)
+        for number in (4, 5):
+            join(cluster, number)
+        cluster.tool("cluster", "add", "4", "5", "--node",
+                     f"127.0.0.1:{cluster.nodes[1].client_port}", timeout_s=60)
+        cluster.kill(4, 5)
+        del cluster.nodes[4], cluster.nodes[5]
+        cluster.write_config()
     if rejoins:
         await node_3_rejoins(ledger)
     cluster.kill(1)
@@ -46,8 +63,8 @@ async def node_1_leaves(run, rejoins):
     return ledger
 
 
-async def journal_is_corrupt(run, rejoins=False):
-    ledger = await node_1_leaves(run, rejoins)
+async def journal_is_corrupt(run, rejoins=False, grows=False):
+    ledger = await node_1_leaves(run, rejoins, grows)
     cluster = ledger.cluster
     file = pathlib.Path(ledger_path(cluster, 2))
     file.write_bytes(file.read_bytes().replace(b"nodes 1 and 2", b"nodes 1 and 3"))
@@ -68,10 +85,11 @@ async def goes_on(ledger, kept, at=3):
 
 
 @case(150, slow=True)
-async def nothing_is_lost_if_the_absent_node_returns(run):
-    ledger = await journal_is_corrupt(run)
+async def nothing_is_given_up_if_the_absent_node_returns(run):
+    ledger = await journal_is_corrupt(run, rejoins=True)
     ledger.cluster.start(1)
     await all_spare(ledger.cluster, 60)
+    assert "giving up" not in ledger.cluster.log_text(2)
     assert await posted(await run.client(ledger.cluster, 2), ledger.account) == ledger.paid
 
 
@@ -85,6 +103,37 @@ async def one_command_gives_up_the_missing_state(run):
 @case(150, slow=True)
 async def a_peer_without_a_log_takes_the_command_too(run):
     await goes_on(await journal_is_corrupt(run, rejoins=True), kept=1)
+
+
+@case(150, slow=True)
+async def members_from_the_lost_history_are_given_up_too(run):
+    ledger = await journal_is_corrupt(run, grows=True)
+    await goes_on(ledger, kept=1)
+    assert await votes(ledger.cluster, 2, 1, 2, 3)
+
+
+@case(120, slow=True)
+async def joining_nodes_let_no_sole_voter_resume(run):
+    ledger = await Ledger.start(run, nodes=1)
+    cluster = ledger.cluster
+    file = pathlib.Path(ledger_path(cluster, 1))
+    add_nodes(cluster, 2, 3)
+    await ledger.stop()
+    before = file.read_bytes()
+    cluster.start(1)
+    await cluster.wait_leader()
+    for number in (2, 3):
+        join(cluster, number)
+        await ledger.logged(number, "serves clients")
+    await pay(await run.client(cluster, 1), ledger.book, ledger.account, 3)
+    cluster.kill(1)
+    file.write_bytes(before)
+    segment = open_segment(cluster, 1)
+    flip(segment, batches(segment)[-3][1] + 4)
+    cluster.declare_damage(1, "its log cannot be used")
+    cluster.start(1)
+    await ledger.logged(1, "cannot rejoin the cluster yet", 2)
+    assert "resuming" not in cluster.log_text(1)
 
 
 @case(150, slow=True)
@@ -107,3 +156,30 @@ async def a_short_log_resumes_beside_a_peer_without_a_log(run):
     await ledger.logged(2, "role=leader term=100", seconds=40)
     await reported_wait(cluster, 2, "no_agreement", 1)  # only node 2 has the last results
     await goes_on(ledger, kept=ledger.paid, at=2)
+
+
+@case(150, slow=True)
+async def a_ledger_that_is_ahead_of_its_log_goes_on_beside_a_new_disk(run):
+    ledger = await Ledger.start(run, 1, raft=SHORT_LOG)
+    cluster = ledger.cluster
+    await cluster.lead(1)
+    await ledger.stop(2)
+    await ledger.pay(5)
+    for number in (1, 3):
+        await compacted(cluster, number)
+    cluster.start(2)
+    await ledger.logged(2, "needs a state transfer")
+    cluster.kill(1)
+    await ledger.logged(2, "the transferred ledger is intact")
+    cluster.kill(3)
+    await ledger.logged(2, "serves clients", 3)
+    join(cluster, 3)
+
+    async def pays():
+        status = await cluster.status(2)
+        if "proceed --without 1` on node 2" in status["summary"]:
+            await asyncio.to_thread(proceed, cluster, 2, 1)
+        return status["payments_accepted"]
+    await wait_until("payments to run", 90, pays, 0.5)
+    await ledger.pay()
+    assert await posted(await run.client(cluster, 2), ledger.account) == ledger.paid
