@@ -1,7 +1,7 @@
 /*
- * A node whose snapshot is ahead of its ledger needs a state transfer. If only absent nodes have that
- * state, the node asks its peers what a quarantined node asks. They then name an absent node, and
- * on the operator's command they let this node give up the entries that it cannot apply.
+ * A node whose snapshot is ahead of its ledger needs a state transfer. If only absent nodes have
+ * that state, the node asks its peers what a quarantined node asks. They then name an absent node,
+ * and on the operator's command they let this node give up the entries after its ledger.
  */
 #include "node/transfer/transfer.h"
 
@@ -42,7 +42,8 @@ void gap_ask(struct node *node, const struct consensus_options *options, uint32_
     log_warn(PART, "giving up the state after raft index %llu, which no running node has",
              (unsigned long long)own->index);
     node_give_up(node);
-    if (datadir_doubt_write_log_only(node->dir) != STATUS_OK || !log_rewind(path, own, answer.members)) {
+    if (datadir_doubt_write_log_only(node->dir) != STATUS_OK ||
+        !log_rewind(path, own, answer.members)) {
         fail_stop(EXIT_DISK, PART, "cannot set the Raft snapshot aside: %s", strerror(errno));
     }
     node_restart(node);
