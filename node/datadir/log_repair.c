@@ -395,7 +395,10 @@ static bool segments_abandon(struct survey *survey)
     const size_t intact = intact_count(survey);
     const bool keeps = intact_suffices(survey, intact);
     char aside[SEGMENT_NAME_BYTES + sizeof("lost-")];
-    bool done = true;
+    /* A whole log that only ends before the ledger must not be left empty by an interruption. */
+    const bool is_whole = !keeps && survey->loads && intact == list->count && survey->index != 0 &&
+                          survey->position->index > list->snapshot.index;
+    bool done = !is_whole || beginning_store(survey);
     for (size_t i = list->count; done && i-- > (keeps ? intact : 0);) {
         (void)snprintf(aside, sizeof(aside), "lost-%s", list->names[i].text);
         if (keeps && i == intact && survey->run.count != 0) {
@@ -404,7 +407,7 @@ static bool segments_abandon(struct survey *survey)
         done = renameat(survey->dir_fd, list->names[i].text, survey->dir_fd, aside) == 0 &&
                fsync(survey->dir_fd) == 0;
     }
-    return done && (keeps || beginning_store(survey));
+    return done && (keeps || is_whole || beginning_store(survey));
 }
 
 /* Without its .meta file, a snapshot does not count. */

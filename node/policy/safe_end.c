@@ -125,8 +125,9 @@ struct safe_end safe_end_of_both(const struct safe_end *a, const struct safe_end
 }
 
 /*
- * The reports that an odd number of voters needs are a majority of them, so they could elect the
- * longer log. With an even number they are only half, and its last change may not be committed.
+ * An odd number of voters needs the reports of a majority, which could elect the longer log. If one
+ * of them is the faulty node, this node's own log completes that majority. With an even number the
+ * reports are only half, and that log's last change may not be committed.
  */
 struct safe_end safe_end_of_newer(const struct safe_end *own, const struct safe_end *newer,
                                   uint32_t voters, struct consensus_end end)

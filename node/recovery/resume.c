@@ -65,7 +65,9 @@ static struct resume_need need_of(const struct node *node, const struct peer_sta
     struct resume_need need = resume_need(node, asker->id);
     need.facts.is_needed = need.facts.is_needed || (need.lacks_two && could_be_promoted(node, ask));
     if ((ask->flags & ASKER_HAS_GAP) != 0) {
-        need.facts.is_needed = need.facts.is_needed && need.facts.has_absent;
+        /* If this node has missed a growth, the voters that it does not know have the state. */
+        need.facts.is_needed =
+            need.facts.is_needed && need.facts.has_absent && ask->nodes <= node_voters(node);
     } else {
         need.facts.leader_runs = short_log_led_term(node) >= ask->term;
     }

@@ -267,20 +267,23 @@ static bool may_know_other_voters(const struct node *node, const struct peer_sta
 static struct safe_end newest_judge(struct node *node, uint64_t now_ns)
 {
     struct safe_end own = reports_judge(node, now_ns);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *any = &node->peers[i];
+        const struct log_report report = report_of(node, any, any->log.raft_id, now_ns);
+        own.end = safe_end_of_leader(&report, node->short_log->term, own.end);
+    }
     const struct peer_state *peer = newer_voter(node, now_ns);
     if (peer == NULL || MUTANT("outdated-voters-judge")) {
         return own;
     }
     const struct consensus_voters *voters = &peer->log.voters;
-    const struct log_report report = report_of(node, peer, peer->log.raft_id, now_ns);
-    own.end = safe_end_of_leader(&report, node->short_log->term, own.end);
     if (voters->count == 0) {
         own.has_quorum = own.has_quorum || may_know_other_voters(node, peer);
         return own;
     }
     voters_meet(node, voters);
     const struct safe_end newer = voters_judge(node, voters, false, now_ns);
-    return safe_end_of_newer(&own, &newer, voters->count, report.end);
+    return safe_end_of_newer(&own, &newer, voters->count, peer->log.end);
 }
 
 static uint64_t wait_ms(const struct node *node)

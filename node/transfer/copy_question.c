@@ -9,7 +9,8 @@ void copy_rejoin_put(uint8_t bytes[COPY_ASK_BYTES], const struct rejoin_ask *ask
     put_u32(bytes, COPY_MAGIC_LEADS);
     put_u64(bytes + 4, ask->index);
     put_u64(bytes + 12, (ask->flags & ASKER_IS_COPY) != 0 ? ask->copy_end.term : ask->term);
-    put_u32(bytes + 20, (uint32_t)(ahead < AHEAD_MAX ? ahead : AHEAD_MAX) << 8 | ask->flags);
+    const uint32_t count = (uint32_t)(ahead < AHEAD_MAX ? ahead : AHEAD_MAX);
+    put_u32(bytes + 20, ((ask->flags & ASKER_HAS_GAP) != 0 ? ask->nodes : count) << 8 | ask->flags);
 }
 
 struct rejoin_ask copy_rejoin_get(const uint8_t bytes[COPY_ASK_BYTES])
@@ -20,6 +21,7 @@ struct rejoin_ask copy_rejoin_get(const uint8_t bytes[COPY_ASK_BYTES])
             (struct consensus_end){get_u64(bytes + 12), ask.index + (get_u32(bytes + 20) >> 8)};
     } else {
         ask.term = get_u64(bytes + 12);
+        ask.nodes = get_u32(bytes + 20) >> 8;
     }
     return ask;
 }

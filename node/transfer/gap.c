@@ -23,6 +23,7 @@ void gap_ask(struct node *node, const struct consensus_options *options, uint32_
     ask.term = datadir_is_doubted(node->dir) ? 0 : ask.term;
     ask.flags = ASKER_IS_FAULTY | ASKER_HAS_GAP | ASKER_LACKS_MEMBERS |
                 (ask.term != 0 ? ASKER_CAN_RESUME : 0U);
+    ask.nodes = node->config->nodes_count;
     struct copy_question question = {.size = COPY_ASK_BYTES};
     copy_rejoin_put(question.bytes, &ask);
     copy_question_ask(node, options, peer, &question);

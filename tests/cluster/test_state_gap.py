@@ -54,13 +54,23 @@ async def node_1_leaves(run, rejoins, grows):
         cluster.tool("cluster", "add", "4", "5", "--node",
                      f"127.0.0.1:{cluster.nodes[1].client_port}", timeout_s=60)
         cluster.kill(4, 5)
-        del cluster.nodes[4], cluster.nodes[5]
-        cluster.write_config()
     if rejoins:
         await node_3_rejoins(ledger)
     cluster.kill(1)
     await ledger.stop()
     return ledger
+
+
+async def cannot_go_on_until_removed(ledger, *numbers):
+    cluster = ledger.cluster
+    declined = "from node 3: that node has not reached"
+    await ledger.logged(2, declined, cluster.log_text(2).count(declined) + 8, seconds=40)
+    assert "proceed" not in (await cluster.status(3))["summary"]
+    await ledger.stop()
+    for number in numbers:
+        del cluster.nodes[number]
+    cluster.write_config()
+    cluster.start(2, 3)
 
 
 async def journal_is_corrupt(run, rejoins=False, grows=False):
@@ -70,6 +80,8 @@ async def journal_is_corrupt(run, rejoins=False, grows=False):
     file.write_bytes(file.read_bytes().replace(b"nodes 1 and 2", b"nodes 1 and 3"))
     cluster.start(2, 3)
     await ledger.logged(2, "the Raft snapshot is at index", seconds=60)
+    if grows:
+        await cannot_go_on_until_removed(ledger, 4, 5)
     assert await reported_wait(cluster, 3, "vote_withheld", 1) == 3
     assert "giving up" not in cluster.log_text(2)
     return ledger
@@ -105,7 +117,7 @@ async def a_peer_without_a_log_takes_the_command_too(run):
     await goes_on(await journal_is_corrupt(run, rejoins=True), kept=1)
 
 
-@case(150, slow=True)
+@case(200, slow=True)
 async def members_from_the_lost_history_are_given_up_too(run):
     ledger = await journal_is_corrupt(run, grows=True)
     await goes_on(ledger, kept=1)
