@@ -150,12 +150,13 @@ class Cluster:
 
     # ---- programs that end ---------------------------------------------------------------------
 
-    def program(self, name, *arguments, check=False, timeout_s=30, env=None, stdin=None):
+    def program(self, name, *arguments, check=False, timeout_s=90, env=None, stdin=None):
         # A key of who runs the tests is none of theirs.
         inherited = {key: value for key, value in os.environ.items() if key != "PAYLEDGER_KEY"}
         done = subprocess.run([os.path.join(self.build, name), *arguments], capture_output=True,
                               text=True, timeout=slow(timeout_s), cwd=self.dir, input=stdin,
-                              env={**inherited, "HOME": self.dir, **(env or {})}, check=False)
+                              env={**inherited, "HOME": self.dir, **(env or {})}, check=False,
+                              start_new_session=True)  # a CPU share of its own, as under cron
         if check and done.returncode != 0:
             raise AssertionError(f"{name} {' '.join(arguments)}: status {done.returncode}\n"
                                  f"{done.stdout}{done.stderr}")

@@ -27,8 +27,11 @@ class Jobs:
             if not self.queue:
                 return None, []
             names = self.queue.pop(0)
+            # Linux shares the CPUs between sessions first. In a common session, one topic's load
+            # would starve another's backup or rebuild, which run at the lowest priority.
             self.running[job] = subprocess.Popen(
-                self.command + names, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                ["setpriv", "--pdeathsig", "TERM", *self.command, *names], text=True,
+                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True)
             return self.running[job], names
 
     def work(self, job):
