@@ -182,14 +182,14 @@ async def execute(case_, run):
 
 
 def where(error):
-    """The error with those frames of its traceback that are ours."""
+    """The error, then those frames of its traceback that are ours, the innermost first."""
     frames = []
     while error is not None:
         frames += [frame for frame in traceback.extract_tb(error.__traceback__)
                    if frame.filename.startswith(HERE) and frame.name not in ("judge", "execute")]
         text = "".join(traceback.format_exception_only(error))
         error = error.__cause__ or error.__context__ if isinstance(error, TimeoutError) else None
-    return "".join(traceback.format_list(frames)) + text
+    return text + "".join(traceback.format_list(frames[::-1]))
 
 
 def judge(case_, run):
