@@ -60,6 +60,8 @@ async def replace_slowly(run, cluster, proxies, entries=0):
         await client.settled("payment.create", payment(book.bank, weight.account, 1))
     await weight.add(client, 16)
     await cluster.wait_equal()
+    leader = await cluster.wait_leader()  # the load may have caused an election
+    client = await run.client(cluster, leader)
     sender, new = (number for number in cluster.nodes if number != leader)
     proxies[sender].bytes_per_s = proxies[leader].bytes_per_s = 500_000
     cluster.kill(new)
