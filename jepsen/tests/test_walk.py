@@ -89,6 +89,12 @@ class Waits(unittest.TestCase):
         self.assertFalse(checks.may_wait("no_agreement", 3, [], 0))
         self.assertFalse(checks.may_wait("no_agreement", 5, [stale], 0))
 
+    def test_dropped_writes_need_agreement_only_after_the_node_resumed(self):
+        dropped = Fault(1, "dropped-writes", 0.0)
+        self.assertFalse(checks.may_wait("no_agreement", 3, [dropped], 0))
+        dropped.resumed = True
+        self.assertTrue(checks.may_wait("no_agreement", 3, [dropped], 0))
+
     def test_a_sound_copy_that_rejoins_has_no_report(self):
         self.assertTrue(checks.may_wait("vote_withheld", 5, [], 1))
 

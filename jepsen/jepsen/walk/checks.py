@@ -39,6 +39,7 @@ class Fault:
     sound_at_seq: int | None = None  # where it first looked repaired
     lost_vote: bool = False  # it has to become a new member
     after_damage: bytes = b""  # the log writes that it loses if it cuts its log to resume
+    resumed: bool = False  # it did so, and its ledger may have results that no log has
 
     @property
     def in_ledger(self) -> bool:
@@ -116,7 +117,7 @@ def may_wait(problem: str, nodes: int, faults: list[Fault], rejoining: int) -> b
     quorum = nodes // 2 + 1
     sound = nodes - 1 - len(faults) - rejoining
     if problem == "no_agreement":
-        return sound < quorum and any(fault.in_ledger or fault.kind == "corrupt-log"
+        return sound < quorum and any(fault.in_ledger or fault.kind == "corrupt-log" or fault.resumed
                                       for fault in faults)
     reports = nodes - 1 - sum(not fault.in_ledger for fault in faults) - rejoining
     return problem == "vote_withheld" and reports < min(nodes, nodes - quorum + 2)

@@ -53,6 +53,7 @@ class Machine:
         self.disk = Disk(self.data.parent, home / "flushed")
         self.clock = Clock(home / "clock") if clock else None
         self.commands: list[subprocess.Popen[bytes]] = []
+        self.listed_at_start = 0  # the nodes in its configuration when the process began
         # What the process has logged:
         self.is_restricted = False  # it votes only for a log that reaches a safe end
         self.is_removed = False
@@ -126,6 +127,7 @@ class Machine:
                                 env=environment, preexec_fn=self._enter, start_new_session=True)
 
     def start(self) -> None:
+        self.listed_at_start = self.config.read_text().count("peer =")
         self.process = self._spawn(self.log, "start", "--config", self.config)
         self.stopping = self.paused = False
         self.is_restricted = self.is_removed = self.needs_restart = False

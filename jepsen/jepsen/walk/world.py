@@ -336,6 +336,7 @@ class World:
         elif "unusable segments are in" in line:
             for fault in own:
                 fault.dropped += fault.after_damage
+                fault.resumed = True
         elif "rejoins as a new member" in line:
             for fault in own:
                 fault.lost_vote |= not fault.in_ledger
@@ -372,7 +373,7 @@ class World:
             self.switch_off(node)
         elif status in (BAD_CONFIG, BAD_DATA) and node in self.nodes and \
                 re.search("has grown. add the other", node.last_line) and \
-                node.config.read_text().count("peer =") < len(self.site.listed):
+                node.listed_at_start < len(self.site.listed):
             self.counts["configuration on request"] += 1
             self.site.install(node)
         elif status == KEEPS_LOST_PAYMENTS and node.number in self.abandoned():
