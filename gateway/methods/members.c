@@ -99,16 +99,42 @@ static enum code refuse_now(struct failure *failure, const char *nodes, const ch
     return CODE_NOT_NOW;
 }
 
+/*
+ * A node that is replaced after the first half of a removal gets no vote, since the number of
+ * voters is then odd. The leader gives it one after the second half. Returns that node, or NULL.
+ */
+static const struct cluster_node *next_voter(const struct cluster_status *status,
+                                             const struct members_wish *wish)
+{
+    const struct cluster_node *found = NULL;
+    if (wish->want != MEMBERS_REMOVE || wish->count % 2 != 0 ||
+        votes_after(status, wish) % 2 != 0) {
+        return NULL;
+    }
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        const struct cluster_node *node = &status->nodes[i];
+        if (node->is_member && !node->votes && !is_named(wish, node->id) && !is_up(status, found)) {
+            found = node;
+        }
+    }
+    return found;
+}
+
 static enum code judge(const struct cluster_status *status, const struct members_wish *wish,
                        struct failure *failure)
 {
     char text[12 * NODES_MAX];
-    const uint32_t after = votes_after(status, wish);
+    const struct cluster_node *next = next_voter(status, wish);
+    const uint32_t after = votes_after(status, wish) + (next != NULL);
     if (wish->want != MEMBERS_LEAD && (after % 2 == 0 || after > VOTERS_MAX)) {
         failure_set(failure, CODE_FIELD_INVALID, "nodes",
                     "a cluster must have 1, 3 or 5 voting nodes: add or remove enough nodes in one "
                     "request");
         return CODE_FIELD_INVALID;
+    }
+    if (next != NULL && !is_up(status, next)) {
+        (void)snprintf(text, sizeof(text), "%u", next->id);
+        return refuse_now(failure, text, "must be up and caught up first: it is to vote");
     }
     if (wish->want == MEMBERS_REMOVE) {
         return others_are_up(status, wish, text, sizeof(text))

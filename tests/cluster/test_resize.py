@@ -328,3 +328,32 @@ async def a_node_that_missed_its_removal_gives_a_new_disk_no_vote(run):
     await all_spare(cluster, 60)
     await ledger.pay()
     assert await posted(await run.client(cluster, 1), ledger.account) == ledger.paid
+
+
+@case(120, slow=True)
+async def a_waiting_member_takes_the_vote_of_a_removed_node(run):
+    """The members are as after a replacement in the middle of a shrink: three vote, one waits."""
+    ledger = await Ledger.start(run, 1)
+    cluster = ledger.cluster
+    await cluster.lead(1)
+    add_nodes(cluster, 4, 5)
+    for number in (4, 5):
+        join(cluster, number)
+
+    async def heard():
+        return sum(node["reachable"] for node in (await cluster.status(1))["nodes"]) == 5
+    await wait_until("the new nodes to be heard", 20, heard)
+    cluster.pause(5)
+    cluster.post(1, "cluster.add", {"nodes": [4, 5]})
+    await ledger.logged(1, "node 4 is receiving the log")
+    cluster.kill(5)
+    await cluster.wait_equal()
+    cluster.nodes[3].expected_end = True
+
+    async def swapped():
+        await asyncio.to_thread(cluster.post, 1, "cluster.remove", {"nodes": [3, 5]})
+        return await votes(cluster, 1, 1, 2, 4)
+    await wait_until("node 4 to vote in the place of node 3", 30, swapped, 0.2)
+    cluster.kill(2, 3)
+    await ledger.pay()
+    assert await posted(await run.client(cluster, 4), ledger.account) == ledger.paid

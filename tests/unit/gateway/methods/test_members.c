@@ -82,6 +82,25 @@ static void who_waits_for_a_vote_is_removed_too(void **state)
     assert_int_equal(wished.want, MEMBERS_REMOVE);
 }
 
+/* Node 4 is gone already, and node 2 was replaced while four nodes voted. */
+static void a_removal_goes_on_beside_a_member_that_waits_for_its_vote(void **state)
+{
+    (void)state;
+    cluster.nodes[4].votes = true;
+    cluster.nodes[1].votes = false;
+    assert_int_equal(ask(MEMBERS_REMOVE, 4, 5), CODE_FIELD_INVALID);
+    cluster.nodes[1].is_member = true;
+    assert_int_equal(ask(MEMBERS_REMOVE, 2, 5), CODE_FIELD_INVALID);
+    assert_int_equal(ask(MEMBERS_REMOVE, 5, 0), CODE_FIELD_INVALID);
+    cluster.nodes[1].reachable = false;
+    assert_int_equal(ask(MEMBERS_REMOVE, 4, 5), CODE_NOT_NOW);
+    assert_string_equal(failure.message, "node 2 must be up and caught up first: it is to vote");
+    assert_int_equal(wished.want, MEMBERS_AS_THEY_ARE);
+    cluster.nodes[1].reachable = true;
+    assert_int_equal(ask(MEMBERS_REMOVE, 4, 5), CODE_OK);
+    assert_int_equal(wished.want, MEMBERS_REMOVE);
+}
+
 static void an_add_goes_on_while_a_new_member_copies_the_ledger(void **state)
 {
     (void)state;
@@ -147,6 +166,7 @@ int main(void)
         cmocka_unit_test_setup(what_is_so_already_is_not_asked_for, set_up),
         cmocka_unit_test_setup(a_change_is_not_done_before_it_is_committed, set_up),
         cmocka_unit_test_setup(who_waits_for_a_vote_is_removed_too, set_up),
+        cmocka_unit_test_setup(a_removal_goes_on_beside_a_member_that_waits_for_its_vote, set_up),
         cmocka_unit_test_setup(an_add_goes_on_while_a_new_member_copies_the_ledger, set_up),
         cmocka_unit_test_setup(who_must_be_up_first_is_named, set_up),
         cmocka_unit_test_setup(who_knows_no_members_does_not_judge, set_up),
