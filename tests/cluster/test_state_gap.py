@@ -10,20 +10,22 @@ from harness import case
 from health import all_spare
 from lmdb_pages import committed, ledger_path
 from membership import add_nodes, join, votes
-from raft_files import Ledger, batches, flip, open_segment, overwrite
+from raft_files import Ledger, batches, flip, open_segment, overwrite, raft_dir
 from rollback import pay
 from waits import proceed, reported_wait
 
 SHORT_LOG = "snapshot_seconds = 1  snapshot_trailing = 1"
-SNAPSHOTS = "payledger_snapshots_taken_total"
 
 
 async def compacted(cluster, number):
-    before = (await cluster.metrics(number))[SNAPSHOTS]
+    """Waits until no older snapshot is left, from which the node could replay the payments."""
+    index = max(node["index"] for node in (await cluster.status(number))["nodes"])
 
-    async def risen():
-        return (await cluster.metrics(number))[SNAPSHOTS] >= before + 2
-    await wait_until(f"node {number} to compact its log", 20, risen)
+    async def replaced():
+        files = raft_dir(cluster, number).glob("snapshot-*.meta")
+        indexes = [int(path.name.split("-")[2]) for path in files]
+        return len(indexes) >= 2 and min(indexes) >= index
+    await wait_until(f"node {number} to compact its log", 20, replaced)
 
 
 async def node_3_rejoins(ledger):
@@ -46,6 +48,7 @@ async def node_1_leaves(run, rejoins, grows):
                                                 reference="only on nodes 1 and 2"))
     ledger.paid += 1
     await ledger.pay(5)
+    await cluster.wait_equal()
     await compacted(cluster, 2)
     if grows:
         add_nodes(cluster, 4, 5)
@@ -177,6 +180,7 @@ async def a_ledger_that_is_ahead_of_its_log_goes_on_beside_a_new_disk(run):
     await cluster.lead(1)
     await ledger.stop(2)
     await ledger.pay(5)
+    await cluster.wait_equal()
     for number in (1, 3):
         await compacted(cluster, number)
     cluster.start(2)
