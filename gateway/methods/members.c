@@ -178,6 +178,10 @@ enum code members_prepare(const struct gateway_backend *backend, const struct ca
         return CODE_NO_LEADER;
     }
     if (members_are_so(&status, wish)) {
+        /* The leader may still be about to add this pair, or have just begun. */
+        if (wish->want == MEMBERS_REMOVE && wish->count % 2 == 0) {
+            backend->members_want(backend->data, wish);
+        }
         return CODE_OK;
     }
     if (status.members_stale && wish->want != MEMBERS_LEAD) {

@@ -58,9 +58,17 @@ static void what_is_so_already_is_not_asked_for(void **state)
 {
     (void)state;
     assert_int_equal(ask(MEMBERS_ADD, 1, 2), CODE_OK);
-    assert_int_equal(ask(MEMBERS_REMOVE, 4, 5), CODE_OK);
+    assert_int_equal(ask(MEMBERS_REMOVE, 4, 0), CODE_OK);
     assert_int_equal(ask(MEMBERS_LEAD, 1, 0), CODE_OK);
     assert_int_equal(wished.want, MEMBERS_AS_THEY_ARE);
+}
+
+static void a_removal_cancels_an_add_that_has_not_begun(void **state)
+{
+    (void)state;
+    assert_int_equal(ask(MEMBERS_ADD, 4, 5), CODE_OK);
+    assert_int_equal(ask(MEMBERS_REMOVE, 4, 5), CODE_OK);
+    assert_int_equal(wished.want, MEMBERS_REMOVE);
 }
 
 static void a_change_is_not_done_before_it_is_committed(void **state)
@@ -164,6 +172,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(nodes_come_and_go_in_pairs, set_up),
         cmocka_unit_test_setup(what_is_so_already_is_not_asked_for, set_up),
+        cmocka_unit_test_setup(a_removal_cancels_an_add_that_has_not_begun, set_up),
         cmocka_unit_test_setup(a_change_is_not_done_before_it_is_committed, set_up),
         cmocka_unit_test_setup(who_waits_for_a_vote_is_removed_too, set_up),
         cmocka_unit_test_setup(a_removal_goes_on_beside_a_member_that_waits_for_its_vote, set_up),
