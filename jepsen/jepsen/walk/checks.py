@@ -117,7 +117,7 @@ def may_wait(problem: str, nodes: int, faults: list[Fault], rejoining: int) -> b
     quorum = nodes // 2 + 1
     sound = nodes - 1 - len(faults) - rejoining
     if problem == "no_agreement":
-        return sound < quorum and any(fault.in_ledger or fault.kind == "corrupt-log" or fault.resumed
-                                      for fault in faults)
+        return sound < quorum and any(
+            fault.in_ledger or fault.kind == "corrupt-log" or fault.resumed for fault in faults)
     reports = nodes - 1 - sum(not fault.in_ledger for fault in faults) - rejoining
     return problem == "vote_withheld" and reports < min(nodes, nodes - quorum + 2)
