@@ -69,7 +69,7 @@ async def fill(client, debit, credit):
 
 
 async def posted(client, account, **mode):
-    return int((await client.call("account.get", {"id": account, **mode}))["posted"])
+    return int((await client.settled("account.get", {"id": account, **mode}))["posted"])
 
 
 async def history(client, account, limit=1000, **mode):

@@ -10,7 +10,7 @@ import tempfile
 import websockets
 
 from client import CONNECT_ERRORS
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from harness import Skip
 
 TEXT = "(document.getElementById('{}')?.innerText.replaceAll('\\u00a0', ' ') ?? '')"
@@ -41,7 +41,7 @@ class Browser:
             return lines if len(lines) == 2 else None
         port, path = await wait_until("Chromium to start", 30, listening)
         self.socket = await websockets.connect(f"ws://127.0.0.1:{port}{path}", max_size=None,
-                                               compression=None)
+                                               compression=None, open_timeout=patient(20))
 
     async def command(self, method, params=None, session=None):
         self.next += 1
@@ -50,7 +50,7 @@ class Browser:
             body["sessionId"] = session
         await self.socket.send(json.dumps(body))
         while True:
-            reply = json.loads(await asyncio.wait_for(self.socket.recv(), slow(20)))
+            reply = json.loads(await asyncio.wait_for(self.socket.recv(), patient(20)))
             if reply.get("id") == self.next:
                 assert "error" not in reply, reply
                 return reply["result"]

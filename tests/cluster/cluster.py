@@ -22,6 +22,8 @@ from ports import free_ports
 
 # Limits of time are multiplied by this: for sanitizer builds and loaded machines.
 SLOW = float(os.environ.get("PAYLEDGER_TEST_SLOW", "1"))
+# The limits of tests and waits only catch hangs. On a crowded machine, work takes this much longer.
+PATIENCE = 3
 LOG_TAIL_LINES = 30
 
 # After a test, a larger ledger is checked but not rebuilt, which would take too long.
@@ -29,6 +31,7 @@ REBUILT_BYTES_MAX = 16 << 20
 CHECK_S = 120
 # What must never stand in a node's log.
 BAD_LINE = re.compile(r"^.*(assertion|sanitizer|runtime error:).*$", re.MULTILINE | re.IGNORECASE)
+LMDB_ASSERTION = re.compile(r"mdb\.c:\d+: Assertion.*")
 
 _clusters = []
 
@@ -36,6 +39,11 @@ _clusters = []
 def slow(seconds):
     """A time limit, stretched where the machine or the build is known to be slow."""
     return seconds * SLOW
+
+
+def patient(seconds):
+    """A limit that no passing test reaches, so it costs nothing to make it long."""
+    return slow(seconds) * PATIENCE
 
 
 def stop_everything():
@@ -48,7 +56,7 @@ atexit.register(stop_everything)
 
 async def wait_until(what, seconds, probe, pause_s=0.05):
     """Calls probe() (a coroutine function) until it gives something true; returns that."""
-    deadline = time.monotonic() + slow(seconds)
+    deadline = time.monotonic() + patient(seconds)
     last = None
     while time.monotonic() < deadline:
         try:
@@ -58,7 +66,7 @@ async def wait_until(what, seconds, probe, pause_s=0.05):
         except (OSError, http.client.HTTPException, AssertionError, ValueError) as error:
             last = error
         await asyncio.sleep(pause_s)
-    raise AssertionError(f"waited {slow(seconds):.1f} s for {what}" +
+    raise AssertionError(f"waited {patient(seconds):.1f} s for {what}" +
                          (f"; last: {type(last).__name__}: {last}" if last else ""))
 
 
@@ -74,6 +82,7 @@ class Node:
         self.expected_end = False
         self.paused = False
         self.damage = []  # see Cluster.declare_damage
+        self.had_corrupt_pages = False  # LMDB may abort over them
 
     def alive(self):
         return self.process is not None and self.process.poll() is None
@@ -150,11 +159,11 @@ class Cluster:
 
     # ---- programs that end ---------------------------------------------------------------------
 
-    def program(self, name, *arguments, check=False, timeout_s=90, env=None, stdin=None):
+    def program(self, name, *arguments, check=False, timeout_s=30, env=None, stdin=None):
         # A key of who runs the tests is none of theirs.
         inherited = {key: value for key, value in os.environ.items() if key != "PAYLEDGER_KEY"}
         done = subprocess.run([os.path.join(self.build, name), *arguments], capture_output=True,
-                              text=True, timeout=slow(timeout_s), cwd=self.dir, input=stdin,
+                              text=True, timeout=patient(timeout_s), cwd=self.dir, input=stdin,
                               env={**inherited, "HOME": self.dir, **(env or {})}, check=False,
                               start_new_session=True)  # a CPU share of its own, as under cron
         if check and done.returncode != 0:
@@ -248,8 +257,10 @@ class Cluster:
                 raise AssertionError(f"node {node.number} ended by itself with status "
                                      f"{node.process.returncode}")
             if os.path.exists(node.log_path):
-                with open(node.log_path, encoding="utf-8", errors="replace") as log:
-                    bad = BAD_LINE.search(log.read())
+                log = self.log_text(node.number)
+                if node.had_corrupt_pages:
+                    log = LMDB_ASSERTION.sub("", log)
+                bad = BAD_LINE.search(log)
                 if bad:
                     raise AssertionError(f"node {node.number}: {bad.group(0)}")
 

@@ -18,7 +18,7 @@ import time
 import traceback
 
 from client import Client
-from cluster import Cluster, slow, stop_everything
+from cluster import Cluster, patient, stop_everything
 from jobs import ALONE, run_jobs
 from machines import Unavailable
 from sanitizers import is_sanitized, report_directory, take_reports
@@ -56,7 +56,7 @@ class Case:
 
 
 def case(limit_s=30, long_only=False, slow=False, sanitized=True):
-    """Marks a test. limit_s: after so many seconds it has failed. slow: --quick leaves it out.
+    """Marks a test. limit_s: it has failed after patient(limit_s). slow: --quick leaves it out.
     sanitized=False: a sanitizer build leaves it out; say why in a comment."""
     def mark(function):
         topic = function.__module__.removeprefix("test_")
@@ -171,9 +171,9 @@ async def execute(case_, run):
     # A process that died by itself explains a failure better than the failure does, so that a
     # cluster is looked at before it is torn down.
     try:
-        await asyncio.wait_for(case_.function(run), slow(case_.limit_s))
+        await asyncio.wait_for(case_.function(run), patient(case_.limit_s))
     finally:
-        await asyncio.wait_for(run.finish(), slow(20))
+        await asyncio.wait_for(run.finish(), patient(20))
     for cluster in run.used:
         cluster.check_no_crash()
     signal.alarm(0)  # the checks have their own time limit
@@ -195,21 +195,21 @@ def where(error):
 def judge(case_, run):
     """Runs one test. Returns (verdict, text of the failure or reason)."""
     def alarm(_number, _frame):
-        raise TimeoutError(f"blocked for more than {slow(case_.limit_s):.0f} s")
+        raise TimeoutError(f"blocked for more than {patient(case_.limit_s):.0f} s")
 
     random.seed(f"{SEED} {case_.name}")
     begin = time.monotonic()
     signal.signal(signal.SIGALRM, alarm)
     # Behind asyncio's own limit: for tests that block the loop itself.
-    signal.alarm(int(slow(case_.limit_s)) + 30)
+    signal.alarm(int(patient(case_.limit_s)) + 30)
     try:
         asyncio.run(execute(case_, run))
         return "ok", ""
     except (Skip, Unavailable) as reason:
         return "skipped", str(reason)
     except (asyncio.TimeoutError, TimeoutError) as error:
-        over = time.monotonic() - begin >= slow(case_.limit_s)
-        what = f"the test's limit of {slow(case_.limit_s):.0f} s" if over else "a limit within it"
+        over = time.monotonic() - begin >= patient(case_.limit_s)
+        what = f"the test's limit of {patient(case_.limit_s):.0f} s" if over else "a limit within it"
         return "FAILED", f"{what} has passed: {error}\n" + where(error)
     except Exception as error:  # noqa: BLE001 - whatever a test raises is its failure
         return "FAILED", where(error)

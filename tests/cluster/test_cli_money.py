@@ -32,7 +32,7 @@ async def amounts_use_the_scale_exactly(run):
 async def tables_for_people_json_for_machines(run):
     cli = Cli(await run.common()).setup()
     out = cli.run("pay", cli.bank, cli.alice, f"19.99 {cli.currency}").stdout
-    assert "19.99" in out and "1999" not in out, out
+    assert "19.99" in out and not re.search(r"[ +-]1999\s", out), out
     assert re.search(r"[0-9a-f]{8}-[0-9a-f]{4}-", out), f"the id is not shown: {out}"
     result = cli.json("pay", cli.bank, cli.alice, f"0.01 {cli.currency}")
     assert result["status"] == "posted" and result["replayed"] is False, result

@@ -81,6 +81,7 @@ async def flips_anywhere_are_noticed_or_harmless(run):
         victim = random.choice(list(cluster.nodes))
         await rest(cluster, victim)
         flip_anywhere(ledger_file(cluster, victim), 64)
+        cluster.nodes[victim].had_corrupt_pages = True
         for _ in range(10):
             cluster.start(victim)
             cluster.nodes[victim].expected_end = True  # a crash over damage asks for a restart

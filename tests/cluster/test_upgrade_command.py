@@ -76,8 +76,11 @@ class Machines:
     async def serve(self, number):
         job = self.top / f"unit{number}/job"
         while True:
-            while not job.exists():
+            while not job.exists() or not job.read_text():
                 await asyncio.sleep(0.05)
+            if job.read_text() == "start\n" and self.cluster.nodes[number].alive():
+                job.unlink()  # it was requested during a restart, which has ended since
+                continue
             self.jobs.append((number, self.cluster.running()))
             self.set(number, ActiveState="deactivating")
             await self.cluster.terminate(number, 20)
