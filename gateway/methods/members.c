@@ -40,15 +40,6 @@ static bool is_so(const struct cluster_status *status, enum members_want want, u
                                : node == NULL || (!node->votes && !node->is_member);
 }
 
-bool members_are_so(const struct cluster_status *status, const struct members_wish *wish)
-{
-    bool so = wish->want == MEMBERS_LEAD || (!status->members_pending && !status->members_stale);
-    for (uint32_t i = 0; i < wish->count; i++) {
-        so = so && is_so(status, wish->want, wish->nodes[i]);
-    }
-    return so;
-}
-
 /* So many votes there would be. */
 static uint32_t votes_after(const struct cluster_status *status, const struct members_wish *wish)
 {
@@ -120,6 +111,15 @@ static const struct cluster_node *next_voter(const struct cluster_status *status
     return found;
 }
 
+bool members_are_so(const struct cluster_status *status, const struct members_wish *wish)
+{
+    bool so = wish->want == MEMBERS_LEAD || (!status->members_pending && !status->members_stale);
+    for (uint32_t i = 0; i < wish->count; i++) {
+        so = so && is_so(status, wish->want, wish->nodes[i]);
+    }
+    return so && next_voter(status, wish) == NULL;
+}
+
 static enum code judge(const struct cluster_status *status, const struct members_wish *wish,
                        struct failure *failure)
 {
@@ -132,9 +132,9 @@ static enum code judge(const struct cluster_status *status, const struct members
                     "request");
         return CODE_FIELD_INVALID;
     }
-    if (next != NULL && !is_up(status, next)) {
+    if (next != NULL && (!is_up(status, next) || after == 1)) {
         (void)snprintf(text, sizeof(text), "%u", next->id);
-        return refuse_now(failure, text, "must be up and caught up first: it is to vote");
+        return refuse_now(failure, text, "has no vote yet: it must be up and caught up first");
     }
     if (wish->want == MEMBERS_REMOVE) {
         return others_are_up(status, wish, text, sizeof(text))
@@ -179,7 +179,7 @@ enum code members_prepare(const struct gateway_backend *backend, const struct ca
     }
     if (members_are_so(&status, wish)) {
         /* The leader may still be about to add this pair, or have just begun. */
-        if (wish->want == MEMBERS_REMOVE && wish->count % 2 == 0) {
+        if (wish->want == MEMBERS_REMOVE && wish->count % 2 == 0 && status.ready) {
             backend->members_want(backend->data, wish);
         }
         return CODE_OK;

@@ -349,11 +349,8 @@ async def a_waiting_member_takes_the_vote_of_a_removed_node(run):
     cluster.kill(5)
     await cluster.wait_equal()
     cluster.nodes[3].expected_end = True
-
-    async def swapped():
-        await asyncio.to_thread(cluster.post, 1, "cluster.remove", {"nodes": [3, 5]})
-        return await votes(cluster, 1, 1, 2, 4)
-    await wait_until("node 4 to vote in the place of node 3", 30, swapped, 0.2)
+    members_command(cluster, "remove", 3, 5)
+    assert await votes(cluster, 1, 1, 2, 4)
     cluster.kill(2, 3)
     await ledger.pay()
     assert await posted(await run.client(cluster, 4), ledger.account) == ledger.paid

@@ -22,7 +22,7 @@ static void want(void *data, const struct members_wish *wish)
 static int set_up(void **state)
 {
     (void)state;
-    cluster = (struct cluster_status){.leader = 1, .nodes_count = 5};
+    cluster = (struct cluster_status){.leader = 1, .nodes_count = 5, .ready = true};
     for (uint32_t i = 0; i < 5; i++) {
         cluster.nodes[i] =
             (struct cluster_node){.id = i + 1, .votes = i < 3, .reachable = true, .index = 9000};
@@ -67,6 +67,10 @@ static void a_removal_cancels_an_add_that_has_not_begun(void **state)
 {
     (void)state;
     assert_int_equal(ask(MEMBERS_ADD, 4, 5), CODE_OK);
+    cluster.ready = false; /* it may have stalled, and missed that they vote by now */
+    assert_int_equal(ask(MEMBERS_REMOVE, 4, 5), CODE_OK);
+    assert_int_equal(wished.want, MEMBERS_ADD);
+    cluster.ready = true;
     assert_int_equal(ask(MEMBERS_REMOVE, 4, 5), CODE_OK);
     assert_int_equal(wished.want, MEMBERS_REMOVE);
 }
@@ -102,11 +106,19 @@ static void a_removal_goes_on_beside_a_member_that_waits_for_its_vote(void **sta
     assert_int_equal(ask(MEMBERS_REMOVE, 5, 0), CODE_FIELD_INVALID);
     cluster.nodes[1].reachable = false;
     assert_int_equal(ask(MEMBERS_REMOVE, 4, 5), CODE_NOT_NOW);
-    assert_string_equal(failure.message, "node 2 must be up and caught up first: it is to vote");
+    assert_string_equal(failure.message,
+                        "node 2 has no vote yet: it must be up and caught up first");
     assert_int_equal(wished.want, MEMBERS_AS_THEY_ARE);
     cluster.nodes[1].reachable = true;
     assert_int_equal(ask(MEMBERS_REMOVE, 4, 5), CODE_OK);
     assert_int_equal(wished.want, MEMBERS_REMOVE);
+    cluster.nodes[4].votes = false;
+    assert_false(members_are_so(&cluster, &wished));
+    assert_int_equal(ask(MEMBERS_REMOVE, 1, 3), CODE_NOT_NOW);
+    assert_string_equal(failure.message,
+                        "node 2 has no vote yet: it must be up and caught up first");
+    cluster.nodes[1].votes = true;
+    assert_true(members_are_so(&cluster, &wished));
 }
 
 static void an_add_goes_on_while_a_new_member_copies_the_ledger(void **state)
