@@ -72,6 +72,11 @@ async def posted(client, account, **mode):
     return int((await client.settled("account.get", {"id": account, **mode}))["posted"])
 
 
+async def posted_at_once(client, account):
+    """As posted, but a read that needs a second attempt fails the test."""
+    return int((await client.call("account.get", {"id": account}))["posted"])
+
+
 async def history(client, account, limit=1000, **mode):
     """All payments of an account, newest first, page by page."""
     rows, cursor = [], None

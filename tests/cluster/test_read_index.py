@@ -2,7 +2,7 @@
 import asyncio
 import time
 
-from book import Book, posted
+from book import Book, posted_at_once
 from client import payment
 from harness import case
 from proxy import proxied
@@ -19,7 +19,7 @@ async def reads_of_an_idle_ledger_write_next_to_nothing(run):
         before = await cluster.metric_sum("payledger_entries_proposed_total")
         begin = time.monotonic()
         for count in range(READS):
-            assert await posted(clients[count % 3], alice) == 5
+            assert await posted_at_once(clients[count % 3], alice) == 5
         entries = await cluster.metric_sum("payledger_entries_proposed_total") - before
         # One a second advances ledger time, and a confirmation may take too long.
         assert entries <= 5 + 10 * (time.monotonic() - begin) and entries < READS / 2, entries
@@ -35,7 +35,7 @@ async def replaced_leader(run, nodes, pauses):
         writer = await run.client(cluster, others[-1])
         book = await Book.make(writer)
         alice = await book.customer(writer, 5)
-        assert [await posted(reader, alice) for reader in readers] == [5] * len(readers)
+        assert [await posted_at_once(reader, alice) for reader in readers] == [5] * len(readers)
         for (one, other), proxy in proxies.items():
             proxy.hangs = float("inf") if (one in minority) != (other in minority) else 0
 

@@ -2,7 +2,7 @@
 import asyncio
 import json
 
-from book import Book, history, posted
+from book import Book, history, posted, posted_at_once
 from client import RpcError, payment
 from harness import case
 
@@ -50,7 +50,7 @@ async def an_acknowledged_payment_is_read_on_every_node(run):
     for count in range(1, run.rounds(60, 600)):
         writer = 1 + count % len(clients)
         await clients[writer].call("payment.create", payment(book.bank, alice, 1))
-        seen = await asyncio.gather(*(posted(client, alice) for client in clients.values()))
+        seen = await asyncio.gather(*(posted_at_once(one, alice) for one in clients.values()))
         assert seen == [count] * len(clients), f"after {count} through node {writer}: {seen}"
 
 
