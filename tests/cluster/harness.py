@@ -194,22 +194,24 @@ def where(error):
 
 def judge(case_, run):
     """Runs one test. Returns (verdict, text of the failure or reason)."""
+    limit_s = patient(case_.limit_s)
+
     def alarm(_number, _frame):
-        raise TimeoutError(f"blocked for more than {patient(case_.limit_s):.0f} s")
+        raise TimeoutError(f"blocked for more than {limit_s:.0f} s")
 
     random.seed(f"{SEED} {case_.name}")
     begin = time.monotonic()
     signal.signal(signal.SIGALRM, alarm)
     # Behind asyncio's own limit: for tests that block the loop itself.
-    signal.alarm(int(patient(case_.limit_s)) + 30)
+    signal.alarm(int(limit_s) + 30)
     try:
         asyncio.run(execute(case_, run))
         return "ok", ""
     except (Skip, Unavailable) as reason:
         return "skipped", str(reason)
     except (asyncio.TimeoutError, TimeoutError) as error:
-        over = time.monotonic() - begin >= patient(case_.limit_s)
-        what = f"the test's limit of {patient(case_.limit_s):.0f} s" if over else "a limit within it"
+        over = time.monotonic() - begin >= limit_s
+        what = f"the test's limit of {limit_s:.0f} s" if over else "a limit within it"
         return "FAILED", f"{what} has passed: {error}\n" + where(error)
     except Exception as error:  # noqa: BLE001 - whatever a test raises is its failure
         return "FAILED", where(error)
