@@ -101,9 +101,8 @@ static void largest_entries_pass(void **state)
 {
     (void)state;
     struct trio *trio = trio_open(3);
-    trio->election_timeout_ms = 3000; /* one loop encrypts for all: a sanitizer makes that slow */
     trio_start_all(trio);
-    trio_elect(trio);
+    trio_elect_for_good(trio); /* one loop encrypts for all: a sanitizer makes that slow */
     trio_pay(trio, 1, 12, ENTRY_BYTES_MAX);
     trio_check_same(trio);
     trio_close(trio);
