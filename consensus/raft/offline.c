@@ -224,6 +224,22 @@ enum status consensus_format_behind(const char *dir, const struct consensus_mani
 
 /* ---- a log that is there -------------------------------------------------------------------- */
 
+static bool has_peers(const struct loaded *loaded)
+{
+    for (size_t i = loaded->count; i-- > 0;) {
+        if (loaded->entries[i].type == RAFT_CHANGE) {
+            struct raft_configuration members;
+            if (raft_configuration_decode(&loaded->entries[i].buf, &members) != 0) {
+                return true;
+            }
+            const bool has_several = members.n > 1;
+            raft_configuration_close(&members);
+            return has_several;
+        }
+    }
+    return loaded->snapshot != NULL && loaded->snapshot->configuration.n > 1;
+}
+
 static int log_read(struct offline *offline, void *data)
 {
     struct log_reading *reading = data;
@@ -238,6 +254,7 @@ static int log_read(struct offline *offline, void *data)
     loaded.term = UINT64_MAX; /* nobody votes with this log: its entries count without the term */
     failure = loaded_take(&loaded, &reading->end, io->errmsg, sizeof(io->errmsg));
     assert(failure == 0);
+    reading->has_peers = has_peers(&loaded);
     for (size_t i = 0; i < loaded.count && reading->on_entry != NULL; i++) {
         const struct raft_entry *entry = &loaded.entries[i];
         const struct text bytes = {entry->buf.base,

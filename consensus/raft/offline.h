@@ -26,6 +26,7 @@ struct log_reading {
     void (*on_entry)(void *data, struct consensus_end at, struct text bytes);
     void *data;
     struct consensus_end end; /* set by the reading; {0}: the log is empty */
+    bool has_peers;           /* so is this: its newest members are more than one */
 };
 
 /* raft closes its open segments as it loads them: the directory is changed. STATUS_CORRUPT,

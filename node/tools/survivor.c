@@ -135,15 +135,16 @@ static void entry_skip(void *data, struct consensus_end at, struct text bytes)
     }
 }
 
-enum status survivor_log_ahead(const char *path, const char *room, const struct position *ledger,
-                               bool *ahead, char *error, size_t error_size)
+enum status survivor_log_look(const char *path, const char *room, const struct position *ledger,
+                              struct survivor_log *log, char *error, size_t error_size)
 {
     uint64_t index = ledger->index;
     struct log_reading reading = {.on_entry = entry_skip, .data = &index};
     struct audit_source source = {.data = path, .position = *ledger};
     const enum status status = log_read(&source, room, &reading, error, error_size);
     if (status == STATUS_OK) {
-        *ahead = index < reading.end.index;
+        *log = (struct survivor_log){.is_ahead = index < reading.end.index,
+                                     .has_peers = reading.has_peers};
     }
     return status;
 }

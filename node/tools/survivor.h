@@ -19,13 +19,15 @@
 enum status MUST_CHECK survivor_end(struct audit_source *source, const char *room,
                                     struct consensus_end *end, char *error, size_t error_size);
 
-/*
- * Does the log of the stopped node have commands beyond this position of its ledger? Otherwise as
- * above.
- */
-enum status MUST_CHECK survivor_log_ahead(const char *path, const char *room,
-                                          const struct position *ledger, bool *ahead, char *error,
-                                          size_t error_size);
+struct survivor_log {
+    bool is_ahead;  /* it has commands that the ledger lacks */
+    bool has_peers; /* its cluster has other members, whatever cluster.conf says */
+};
+
+/* Compares the stopped node's log with this position of its ledger. Otherwise as above. */
+enum status MUST_CHECK survivor_log_look(const char *path, const char *room,
+                                         const struct position *ledger, struct survivor_log *log,
+                                         char *error, size_t error_size);
 
 /*
  * Is the node's data directory one of the first release, which only a restore can read? If so,

@@ -5,15 +5,17 @@ import re
 import shutil
 import struct
 
+from backups import Backup
 from book import posted
 from client import payment
 from cluster import wait_until
+from exit_statuses import AGAIN_STATUS
 from harness import case
 from health import all_spare
 from lmdb_pages import ledger_path
 from membership import add_nodes, join, votes
 from preload import preloaded
-from raft_files import Ledger, batches, open_segment, overwrite
+from raft_files import Ledger, batches, open_segment, overwrite, raft_dir
 from rollback import pay, put_back
 from waits import proceed, reboot, reported_wait
 
@@ -354,3 +356,34 @@ async def a_waiting_member_takes_the_vote_of_a_removed_node(run):
     cluster.kill(2, 3)
     await ledger.pay()
     assert await posted(await run.client(cluster, 4), ledger.account) == ledger.paid
+
+
+async def backup_beside_an_outdated_configuration(run, compacts):
+    ledger = await Ledger.start(run, nodes=1,
+                                raft="snapshot_seconds = 1  snapshot_trailing = 1" * compacts)
+    cluster = ledger.cluster
+    alone = cluster.write_config(path=cluster.config + ".alone")
+    await two_join(ledger)
+    members_command(cluster, "add", 2, 3)
+    await all_spare(cluster)
+    grown = max(node["index"] for node in (await cluster.status(1))["nodes"])
+
+    async def compacted():
+        await ledger.pay()
+        return min(int(path.name[:16]) for path in raft_dir(cluster, 1).glob("0*")) > grown
+    if compacts:
+        await wait_until("the changes of members to leave the log", 20, compacted, 0.2)
+    await ledger.stop(1)
+    await ledger.pay()
+    done = cluster.daemon("backup", "--config", alone, "--node", "1", "--to", Backup(cluster).dir)
+    assert done.returncode == AGAIN_STATUS and "beside another node" in done.stderr, done
+
+
+@case(120, slow=True)
+async def a_backup_of_a_stopped_node_finds_the_growth_in_its_log(run):
+    await backup_beside_an_outdated_configuration(run, compacts=False)
+
+
+@case(120, slow=True)
+async def a_backup_of_a_stopped_node_finds_the_growth_in_its_snapshot(run):
+    await backup_beside_an_outdated_configuration(run, compacts=True)

@@ -59,19 +59,22 @@ static enum exit_status identity_find(struct backup *backup)
 static enum exit_status stopped_source_open(struct backup *backup)
 {
     const enum exit_status status = live_ledger_open(&backup->source);
-    if (status != EXIT_DONE || backup->config->nodes_count > 1) {
+    char error[BARRIER_REASON_BYTES / 2];
+    struct survivor_log log = {.has_peers = backup->config->nodes_count > 1};
+    enum status read = STATUS_OK;
+    /* After a growth, this machine may still have the cluster.conf of the single node. */
+    if (status == EXIT_DONE && !log.has_peers) {
+        backup_signals_defer(true);
+        read = survivor_log_look(backup->config->data, backup->files.path, &backup->source.position,
+                                 &log, error, sizeof(error));
+        backup_signals_defer(false);
+    }
+    if (status != EXIT_DONE || log.has_peers) {
         (void)snprintf(backup->source.reason, sizeof(backup->source.reason),
                        "the node is not running. Start it, or back up beside another node");
         return status;
     }
-    char error[BARRIER_REASON_BYTES / 2];
-    bool ahead = false;
-    backup_signals_defer(true);
-    const enum status read =
-        survivor_log_ahead(backup->config->data, backup->files.path, &backup->source.position,
-                           &ahead, error, sizeof(error));
-    backup_signals_defer(false);
-    backup->source.is_complete = read == STATUS_OK && !ahead;
+    backup->source.is_complete = read == STATUS_OK && !log.is_ahead;
     (void)snprintf(backup->source.reason, sizeof(backup->source.reason),
                    "the node is not running, and its log %s%s. Start it, and back up again",
                    read == STATUS_OK ? "has commands that its ledger lacks" : "cannot be read: ",

@@ -96,10 +96,10 @@ static enum exit_status log_check(const struct missing *missing)
     const struct position position = ledger_written(missing->ledger);
     char room[PATH_BYTES_MAX];
     char error[512];
-    bool ahead = false;
+    struct survivor_log log = {0};
     enum status status = STATUS_IO;
     if (directory_make_temporary(room, error, sizeof(error))) {
-        status = survivor_log_ahead(missing->data, room, &position, &ahead, error, sizeof(error));
+        status = survivor_log_look(missing->data, room, &position, &log, error, sizeof(error));
         (void)rmdir(room);
     }
     if (status != STATUS_OK) {
@@ -107,14 +107,14 @@ static enum exit_status log_check(const struct missing *missing)
                       "payledgerd: warning: %s: cannot check the log for payments that the ledger "
                       "lacks: %s\n",
                       missing->data, error);
-    } else if (ahead) {
+    } else if (log.is_ahead) {
         (void)fprintf(stderr,
                       "payledgerd: %s: the requests are incomplete, because the log has commands "
                       "after seq %llu. Run `payledgerd restore --from %s --accept-loss` into a "
                       "spare data directory, and run `missing` on that directory\n",
                       missing->data, (unsigned long long)position.seq, missing->data);
     }
-    return ahead ? EXIT_DATA : EXIT_DONE;
+    return log.is_ahead ? EXIT_DATA : EXIT_DONE;
 }
 
 static bool options_take(struct missing *missing, const char *from, const char *node)
