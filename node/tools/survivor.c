@@ -12,6 +12,7 @@
 #include "ledger/model/entry.h"
 #include "ledger/model/level.h"
 #include "node/datadir/audit.h"
+#include "node/datadir/change_marker.h"
 #include "node/datadir/convert.h"
 #include "node/datadir/datadir.h"
 #include "node/datadir/directory.h"
@@ -135,6 +136,18 @@ static void entry_skip(void *data, struct consensus_end at, struct text bytes)
     }
 }
 
+/* A log that has lost a change of the voters may have lost every trace of its peers. */
+static bool lacks_change(const char *path, const struct consensus_end *end)
+{
+    struct voters_change change = {0};
+    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool is_read = fd >= 0 && change_marker_read(fd, &change) == STATUS_OK;
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return !is_read || consensus_end_before(end, &change.at);
+}
+
 enum status survivor_log_look(const char *path, const char *room, const struct position *ledger,
                               struct survivor_log *log, char *error, size_t error_size)
 {
@@ -144,7 +157,8 @@ enum status survivor_log_look(const char *path, const char *room, const struct p
     const enum status status = log_read(&source, room, &reading, error, error_size);
     if (status == STATUS_OK) {
         *log = (struct survivor_log){.is_ahead = index < reading.end.index,
-                                     .has_peers = reading.has_peers};
+                                     .has_peers =
+                                         reading.has_peers || lacks_change(path, &reading.end)};
     }
     return status;
 }

@@ -8,6 +8,7 @@ from cluster import wait_until
 
 SECTOR = 512
 DISK_STATUS = 74
+RAFT_CHANGE = 3
 
 
 def raft_dir(cluster, number):
@@ -67,6 +68,15 @@ def tear(cluster, number):
     """Leaves what a power cut during a write can leave: data behind an unwritten sector."""
     path = open_segment(cluster, number)
     overwrite(path, batches(path)[-1][2] + 2 * SECTOR, b"torn")
+
+
+def drop_changes(cluster, number, count):
+    """Drops the log's writes from its `count`-th last membership change on."""
+    segment = open_segment(cluster, number)
+    data, writes = segment.read_bytes(), batches(segment)
+    changes = [at for at, body, _ in writes
+               if (RAFT_CHANGE,) in struct.iter_unpack("<8xB7x", data[at + 16:body])]
+    overwrite(segment, changes[-count], bytes(writes[-1][2] - changes[-count]))
 
 
 class Ledger:

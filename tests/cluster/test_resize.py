@@ -3,7 +3,6 @@ import asyncio
 import pathlib
 import re
 import shutil
-import struct
 
 from backups import Backup
 from book import posted
@@ -15,11 +14,9 @@ from health import all_spare
 from lmdb_pages import ledger_path
 from membership import add_nodes, join, votes
 from preload import preloaded
-from raft_files import Ledger, batches, open_segment, overwrite, raft_dir
+from raft_files import Ledger, batches, drop_changes, open_segment, raft_dir
 from rollback import pay, put_back
 from waits import proceed, reboot, reported_wait
-
-RAFT_CHANGE = 3
 
 
 def members_command(cluster, verb, *numbers, at=1):
@@ -80,15 +77,6 @@ async def a_sole_voter_does_not_reuse_an_entry_that_its_disk_missed(run):
     await ledger.check()
 
 
-def drop_changes(cluster, number, count):
-    """Drops the log's writes from its `count`-th last membership change on."""
-    segment = open_segment(cluster, number)
-    data, writes = segment.read_bytes(), batches(segment)
-    changes = [at for at, body, _ in writes
-               if (RAFT_CHANGE,) in struct.iter_unpack("<8xB7x", data[at + 16:body])]
-    overwrite(segment, changes[-count], bytes(writes[-1][2] - changes[-count]))
-
-
 async def waits_after_lost_growth(run, changes, knows_peers):
     ledger = await Ledger.start(run, nodes=1, raft="peer_wait_seconds = 1")
     cluster = ledger.cluster
@@ -105,6 +93,8 @@ async def waits_after_lost_growth(run, changes, knows_peers):
     drop_changes(cluster, 1, changes)
     reboot(cluster, 1)
     await ledger.pay(3)
+    done = cluster.daemon("backup", "--config", alone, "--node", "1", "--to", Backup(cluster).dir)
+    assert done.returncode == AGAIN_STATUS and "beside another node" in done.stderr, done
     for number in (2, 3):
         cluster.pause(number)
     cluster.start(1, config=None if knows_peers else alone)
