@@ -368,7 +368,7 @@ enum status MUST_CHECK consensus_change(struct consensus *consensus, enum member
 /*
  * A node without a leader appends a change to these voters, without a quorum. The entry has a term
  * far above `seen_term`, so it replaces whatever absent nodes have after this log's end. `peer` is
- * any reachable peer. False: the log is being written, and nothing has changed. From the loop.
+ * any other node. False: the log is being written, and nothing has changed. From the loop.
  */
 bool consensus_force_voters(struct consensus *consensus, const struct consensus_voters *voters,
                             uint32_t peer, uint64_t seen_term);

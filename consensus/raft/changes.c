@@ -158,7 +158,8 @@ bool consensus_force_voters(struct consensus *consensus, const struct consensus_
     struct raft *raft = consensus->raft;
     const raft_index last = raft_last_index(raft);
     assert(raft->state != RAFT_LEADER && seen_term >= raft->current_term && last != 0);
-    if (consensus->closing || raft->last_stored < last || raft->snapshot.installing) {
+    if (consensus->closing || raft->last_stored < last || raft->snapshot.installing ||
+        endpoint_meet(&consensus->endpoint, peer) == NULL) {
         return false;
     }
     const raft_term term = seen_term + RAFT_FORCED_TERMS;

@@ -109,7 +109,7 @@ bool consensus_raise_term(struct consensus *consensus, uint32_t peer, uint64_t t
 {
     struct raft *raft = consensus->raft;
     if (consensus->closing || term <= raft_current_term(raft) || consensus_leader(consensus) != 0 ||
-        raft_last_index(raft) == 0) {
+        raft_last_index(raft) == 0 || endpoint_meet(&consensus->endpoint, peer) == NULL) {
         return false;
     }
     const uint64_t raft_id = endpoint_raft_id(&consensus->endpoint, peer);

@@ -44,6 +44,20 @@ bool snapshot_meta_read(int dir_fd, const char *name, const char *suffix,
     return is_whole;
 }
 
+uint32_t snapshot_meta_count(const struct snapshot_meta *meta)
+{
+    struct snapshot_meta copy = *meta; /* libraft's buffers are not const */
+    const struct raft_buffer bytes = {copy.bytes + META_HEADER_BYTES,
+                                      copy.size - META_HEADER_BYTES};
+    struct raft_configuration members;
+    if (meta->index == 0 || raft_configuration_decode(&bytes, &members) != 0) {
+        return 0;
+    }
+    const uint32_t count = members.n;
+    raft_configuration_close(&members);
+    return count;
+}
+
 bool snapshot_file_is_whole(int dir_fd, const char *name)
 {
     struct snapshot_meta meta = {0};

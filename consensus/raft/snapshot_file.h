@@ -22,6 +22,8 @@ void snapshot_meta_update(struct snapshot_meta *meta, uint64_t index, struct tex
 /* The same from the file NAME + SUFFIX. False if it is missing, unreadable or corrupt. */
 bool snapshot_meta_read(int dir_fd, const char *name, const char *suffix,
                         struct snapshot_meta *meta);
+/* How many members it lists, with a vote or without. 0 if they are not known. */
+uint32_t snapshot_meta_count(const struct snapshot_meta *meta);
 
 /* False if either file is missing, unreadable or corrupt. */
 bool snapshot_file_is_whole(int dir_fd, const char *name);

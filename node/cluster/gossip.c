@@ -113,24 +113,13 @@ static bool is_plain(struct text told)
     return told.size > 0;
 }
 
-/* NULL: cluster.conf does not name it. */
-static const struct config_node *config_names(const struct config *config, uint32_t id)
-{
-    for (uint32_t i = 0; i < config->nodes_count; i++) {
-        if (config->nodes[i].id == id) {
-            return &config->nodes[i];
-        }
-    }
-    return NULL;
-}
-
 /*
  * A node that is heard, and not reached where cluster.conf says, may have moved. Or the file is
  * right, and names a way that only this node has: both places are tried in turn.
  */
 static void places_try(struct node *node, struct peer_state *peer, struct consensus_peer place)
 {
-    const struct config_node *named = config_names(node->config, peer->id);
+    const struct config_node *named = config_node(node->config, peer->id);
     if (named == NULL || peer->link_up) {
         peer->unreached_ns = 0;
         return;
@@ -159,7 +148,7 @@ static void peer_address_hear(struct node *node, struct peer_state *peer, struct
     if (strcmp(address, peer->peer_address) == 0) {
         return;
     }
-    if (!config_names(node->config, peer->id)) {
+    if (!config_node(node->config, peer->id)) {
         log_info(PART, "node %u is not in cluster.conf; using its advertised address %s", peer->id,
                  address);
         consensus_move(node->consensus, &place);
@@ -400,7 +389,7 @@ void gossip_refresh(struct node *node)
         struct cluster_node shown;
         node_fill_peer(node, &node->peers[i], now_ns, &shown);
         if (!shown.votes && !shown.is_member && !shown.reachable &&
-            !config_names(node->config, shown.id)) {
+            !config_node(node->config, shown.id)) {
             continue; /* it was removed */
         }
         uint32_t at = status.nodes_count++;

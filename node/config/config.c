@@ -397,10 +397,8 @@ static enum status preferred_read(struct judge *judge)
 {
     struct config *config = judge->config;
     config->preferred_leader = value_number(judge, SECTION_TOP, "preferred_leader");
-    bool is_valid = config->preferred_leader == 0;
-    for (uint32_t i = 0; i < config->nodes_count; i++) {
-        is_valid = is_valid || config->nodes[i].id == config->preferred_leader;
-    }
+    const bool is_valid =
+        config->preferred_leader == 0 || config_node(config, config->preferred_leader) != NULL;
     return is_valid ? STATUS_OK
                     : judge_fail(judge, judge_line(judge, SECTION_TOP, 0, "preferred_leader"),
                                  "preferred_leader = %u: the file has no such node",
@@ -486,4 +484,14 @@ const struct config_node *config_self(const struct config *config)
 {
     assert(config->self < config->nodes_count);
     return &config->nodes[config->self];
+}
+
+const struct config_node *config_node(const struct config *config, uint32_t id)
+{
+    for (uint32_t i = 0; i < config->nodes_count; i++) {
+        if (config->nodes[i].id == id) {
+            return &config->nodes[i];
+        }
+    }
+    return NULL;
 }

@@ -87,6 +87,8 @@ enum status MUST_CHECK config_parse(struct config *config, struct text text, con
                                     uint32_t node_id, char *error, size_t error_size);
 
 const struct config_node *config_self(const struct config *config);
+/* NULL if cluster.conf has no such node. */
+const struct config_node *config_node(const struct config *config, uint32_t id);
 
 /* True for an Origin as browsers send it: scheme://host or scheme://host:port, and no path. */
 bool config_origin_valid(const char *origin);

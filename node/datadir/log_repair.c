@@ -368,6 +368,7 @@ static bool abandon_survey(struct survey *survey)
     const bool needs_members = position->index > list->snapshot.index || list->snapshot.index == 0;
     survey->remains.term = (keeps || can_begin_anew) && term >= position->term ? term : 0;
     survey->remains.lacks_members = !keeps && needs_members && !has_members;
+    survey->remains.members = snapshot_meta_count(&survey->members);
     return true;
 }
 

@@ -22,6 +22,7 @@ bool log_snapshot_rewrite(const char *raft_path, const struct position *position
 struct log_remains {
     uint64_t term;      /* the stored one if log_abandon would leave a usable log, or else 0 */
     bool lacks_members; /* log_members_store must come first */
+    uint32_t members;   /* in the file `members`; 0 if that is lost */
 };
 
 struct log_remains log_abandon_look(const char *raft_path, const struct position *position,

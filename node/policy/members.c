@@ -35,6 +35,11 @@ uint32_t members_lives(const struct consensus_members *members, uint32_t number)
     return lives;
 }
 
+bool members_is_deleted(uint64_t raft_id, bool is_unlisted)
+{
+    return is_unlisted && raft_id == consensus_number(raft_id);
+}
+
 static const struct consensus_member *voter_of(const struct consensus_members *members,
                                                uint32_t number)
 {
@@ -182,50 +187,118 @@ static bool is_present(const struct members_node *node)
     return node != NULL && (node->reachable || node->can_rejoin);
 }
 
-/* An old incarnation never votes again, so every old quorum overlaps every new one. */
-struct members_forced members_force(const struct consensus_members *members,
-                                    const struct members_view *view)
+struct plan {
+    struct members_forced forced;
+    uint32_t up;     /* voters that run */
+    uint32_t gained; /* further running nodes that get a vote */
+};
+
+/* A node that has missed its removal still counts itself as a voter. */
+static bool may_gain_a_vote(const struct consensus_members *members,
+                            const struct members_node *node)
 {
-    struct members_forced forced = {.is_lossless = true};
-    struct consensus_voters *voters = &forced.voters;
-    uint32_t up = 0;
-    uint32_t gained = 0;
+    return node->reachable && voter_of(members, node->id) == NULL &&
+           (node->stands_aside || members_lives(members, node->id) == 0);
+}
+
+/* An old incarnation never votes again, so every quorum of `members` overlaps every new one. */
+static struct plan plan_make(const struct consensus_members *members,
+                             const struct members_view *view)
+{
+    struct plan plan = {.forced.is_lossless = true};
+    struct members_forced *forced = &plan.forced;
+    struct consensus_voters *voters = &forced->voters;
     uint32_t replaced = 0;
     for (uint32_t i = 0; i < members->count; i++) {
         const uint64_t raft_id = members->list[i].raft_id;
         const struct members_node *node = node_of(view, raft_id);
         /* An absent non-voter may have been promoted since, and have committed entries. */
-        forced.is_lossless = forced.is_lossless && (is_present(node) || MUTANT("forces-too-early"));
+        forced->is_lossless =
+            forced->is_lossless && (is_present(node) || MUTANT("forces-too-early"));
         /* The lost disk may have removed this node, and added others. */
-        forced.is_lossless = forced.is_lossless &&
-                             (node == NULL || !node->knows_more || MUTANT("removed-node-forces"));
+        forced->is_lossless = forced->is_lossless &&
+                              (node == NULL || !node->knows_more || MUTANT("removed-node-forces"));
         if (members->list[i].role != MEMBER_VOTER) {
             continue;
         }
         voters->raft_ids[voters->count++] = raft_id;
         if (node != NULL && node->reachable && node->raft_id == raft_id) {
-            up++;
+            plan.up++;
         } else if (is_present(node) && (!node->reachable || node->stands_aside)) {
             voters->raft_ids[voters->count - 1] = node->raft_id;
             replaced = replaced != 0 ? replaced : node->id;
-            forced.awaits_rejoin = forced.awaits_rejoin || !node->reachable;
-            gained++;
+            forced->awaits_rejoin = forced->awaits_rejoin || !node->reachable;
+            plan.gained++;
         } else {
-            forced.absent = consensus_number(raft_id);
+            forced->absent = consensus_number(raft_id);
         }
     }
-    const bool has_quorum = up > voters->count / 2;
-    forced.all_run = forced.absent == 0;
-    forced.is_lossless = forced.is_lossless && forced.all_run && 2 * up == voters->count;
+    forced->all_run = forced->absent == 0;
+    forced->absent = forced->all_run ? replaced : forced->absent;
+    forced->is_lossless = forced->is_lossless && forced->all_run && 2 * plan.up == voters->count;
     for (uint32_t i = 0; i < view->nodes_count && voters->count % 2 == 0; i++) {
-        const struct members_node *node = &view->nodes[i];
-        if (node->reachable && node->stands_aside && voter_of(members, node->id) == NULL &&
-            !forced.is_lossless) {
-            voters->raft_ids[voters->count++] = node->raft_id;
-            gained++;
+        if (may_gain_a_vote(members, &view->nodes[i]) && !forced->is_lossless) {
+            voters->raft_ids[voters->count++] = view->nodes[i].raft_id;
+            plan.gained++;
         }
     }
-    const bool helps = !has_quorum && up + gained > voters->count / 2;
-    forced.absent = !helps ? 0 : forced.absent != 0 ? forced.absent : replaced;
-    return forced;
+    return plan;
+}
+
+static bool gives_quorum(const struct plan *plan)
+{
+    return plan->up + plan->gained > plan->forced.voters.count / 2;
+}
+
+/*
+ * The voters after a shrink that this log may have missed. If it has, the one faulty node has lost
+ * that change: from its log, and its marker names the voters, or with its disk. Then only
+ * cluster.conf is left to go by.
+ */
+static struct consensus_members later_members(const struct consensus_members *members,
+                                              const struct members_view *view)
+{
+    struct consensus_members later = {0};
+    for (uint32_t i = 0; i < view->lost.count && later.count < NODES_MAX; i++) {
+        const uint64_t raft_id = view->lost.raft_ids[i];
+        if (members_lives(&later, consensus_number(raft_id)) == 0) {
+            later.list[later.count++] =
+                (struct consensus_member){.raft_id = raft_id, .role = MEMBER_VOTER};
+        }
+    }
+    if (later.count != 0) {
+        return later;
+    }
+    bool has_new_disk = false;
+    for (uint32_t i = 0; i < members->count; i++) {
+        const struct consensus_member *member = &members->list[i];
+        const struct members_node *node = node_of(view, member->raft_id);
+        if (is_present(node) || node == NULL ||
+            !members_is_deleted(member->raft_id, node->is_unlisted)) {
+            later.list[later.count++] = *member;
+        }
+        has_new_disk = has_new_disk || (is_present(node) && member->role == MEMBER_VOTER &&
+                                        (node->can_rejoin || node->raft_id != member->raft_id));
+    }
+    return has_new_disk ? later : *members;
+}
+
+struct members_forced members_force(const struct consensus_members *members,
+                                    const struct members_view *view)
+{
+    const struct plan plan = plan_make(members, view);
+    if (plan.up > voters_of(members) / 2) {
+        return (struct members_forced){0};
+    }
+    if (gives_quorum(&plan)) {
+        return plan.forced;
+    }
+    const struct consensus_members later = later_members(members, view);
+    struct plan next = plan_make(&later, view);
+    next.forced.is_lossless = false;
+    next.forced.absent = next.forced.absent != 0 ? next.forced.absent : plan.forced.absent;
+    /* Only this node has the entry, so it must be able to lead. */
+    return gives_quorum(&next) && consensus_voters_have(&next.forced.voters, view->own_id)
+               ? next.forced
+               : (struct members_forced){0};
 }

@@ -23,6 +23,7 @@ struct members_node {
     bool stands_aside; /* by its own log it has no vote */
     bool can_rejoin;   /* it is quarantined, and waits to become another incarnation */
     bool knows_more;   /* it knows a node that is absent, or has a longer log than this one */
+    bool is_unlisted;  /* cluster.conf does not have it */
 };
 
 struct members_view {
@@ -30,6 +31,8 @@ struct members_view {
     uint32_t nodes_count;
     uint64_t own_id;     /* the leader's */
     uint64_t last_index; /* of its log */
+    /* For members_force: the voters after a later change, which a running node's log has lost. */
+    struct consensus_voters lost;
 };
 
 struct members_step {
@@ -40,6 +43,12 @@ struct members_step {
 
 /* In how many lives the node with this number is a member, with a vote or without. */
 uint32_t members_lives(const struct consensus_members *members, uint32_t number);
+
+/*
+ * Has the operator deleted this member from cluster.conf? That is certain only of one with which
+ * the cluster was formatted. For any other, the file may be older than the member.
+ */
+bool members_is_deleted(uint64_t raft_id, bool is_unlisted);
 
 struct members_step members_next(const struct consensus_members *members,
                                  const struct members_view *view);
@@ -54,7 +63,8 @@ struct members_forced {
 
 /*
  * The change that gives the running nodes a quorum which they lack: new incarnations take the votes
- * of their old ones, and an even number of voters gains one.
+ * of their old ones, and an even number of voters gains one. If that is not enough, the voters of a
+ * change that the log has missed are tried.
  */
 struct members_forced members_force(const struct consensus_members *members,
                                     const struct members_view *view);

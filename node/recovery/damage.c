@@ -136,3 +136,13 @@ void damage_check(struct node *node, bool is_offered, uint64_t opening_ms)
         fail_stop(EXIT_DISK, PART, "cannot scrub the ledger: %s", status_text(status));
     }
 }
+
+void damage_fetch_offered(struct node *node, const struct consensus_end *end)
+{
+    node_give_up(node);
+    damage_log_note(node);
+    if (datadir_offered_write(node->dir, end) != STATUS_OK) {
+        fail_stop(EXIT_DISK, PART, "cannot write the marker file `offered`: check the disk");
+    }
+    node_restart(node);
+}

@@ -33,10 +33,9 @@ static bool is_log_behind(const struct node *node)
 static struct consensus_end end_of(const struct node *node)
 {
     const struct position position = ledger_thread_position(node->ledger_thread);
-    const bool can_begin = consensus_last_index(node->consensus) != 0 &&
-                           position.term <= consensus_term(node->consensus);
-    return is_log_behind(node) && can_begin ? (struct consensus_end){position.term, position.index}
-                                            : consensus_stored_end(node->consensus);
+    return is_log_behind(node) && consensus_last_index(node->consensus) != 0
+               ? (struct consensus_end){position.term, position.index}
+               : consensus_stored_end(node->consensus);
 }
 
 /* A ledger that is ahead of this log would pass over the entries that follow it. */
@@ -45,6 +44,21 @@ static bool can_rejoin(const struct node *node, const struct peer_state *peer)
     const struct rejoin_ask *ask = rejoin_ask_of(node, peer);
     return ask != NULL && (ask->flags & (ASKER_IS_FAULTY | ASKER_IS_COPY)) != 0 &&
            (ask->flags & ASKER_CAN_RESUME) == 0 && ask->index <= end_of(node).index;
+}
+
+/* A node that has just rejoined has no log. Returns the index of such a node's ledger, if that is
+ * ahead of this log, or else 0. */
+static uint64_t ledger_to_fetch(const struct node *node, uint64_t now_ns)
+{
+    uint64_t index = 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer_reachable(peer, now_ns) && peer->log.end.index == 0 &&
+            peer->status.index > index) {
+            index = peer->status.index;
+        }
+    }
+    return index > end_of(node).index ? index : 0;
 }
 
 /* Of equal logs, the one with the lowest node number counts as the longest. */
@@ -58,8 +72,8 @@ static bool has_longest_log(const struct node *node, uint64_t now_ns)
         const bool is_longer = is_log_behind(node)   ? peer->log.end.index >= own.index
                                : peer->id < node->id ? !consensus_end_before(&peer->log.end, &own)
                                                      : consensus_end_before(&own, &peer->log.end);
-        is_longest = is_longest && !(peer_reachable(peer, now_ns) &&
-                                     (is_longer || peer->status.index > own.index));
+        const bool is_ahead = peer->log.end.index != 0 && peer->status.index > own.index;
+        is_longest = is_longest && !(peer_reachable(peer, now_ns) && (is_longer || is_ahead));
     }
     return is_longest;
 }
@@ -77,13 +91,28 @@ bool promote_vouches(const struct node *node, const struct peer_state *peer)
     return true;
 }
 
+/* The voters after the newest change that a running node has lost and this log lacks, if any. */
+static struct consensus_voters lost_voters(const struct node *node, uint64_t now_ns)
+{
+    struct lost_change newest = short_log_lost_change(node);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer_reachable(peer, now_ns) && consensus_end_before(&newest.at, &peer->log.lost.at)) {
+            newest = peer->log.lost;
+        }
+    }
+    const struct consensus_end stored = consensus_stored_end(node->consensus);
+    return consensus_end_before(&stored, &newest.at) ? newest.after : (struct consensus_voters){0};
+}
+
 static struct members_forced plan_make(const struct node *node, uint64_t now_ns)
 {
     if (node_leader_is_known(node, now_ns) || !told_takes_part(node) ||
         !has_longest_log(node, now_ns)) {
         return (struct members_forced){0};
     }
-    struct members_view view = {.own_id = datadir_identity(node->dir)->raft_id};
+    struct members_view view = {.own_id = datadir_identity(node->dir)->raft_id,
+                                .lost = lost_voters(node, now_ns)};
     view.nodes[view.nodes_count++] = (struct members_node){
         .id = node->id, .raft_id = view.own_id, .reachable = true, .stands_aside = !node->votes};
     for (uint32_t i = 0; i < node->peers_count; i++) {
@@ -94,11 +123,14 @@ static struct members_forced plan_make(const struct node *node, uint64_t now_ns)
                                   .reachable = peer_reachable(peer, now_ns),
                                   .stands_aside = peer->log.stands_aside,
                                   .can_rejoin = can_rejoin(node, peer),
-                                  .knows_more = peer_reachable(peer, now_ns) && !peer->log.vouches};
+                                  .knows_more = peer_reachable(peer, now_ns) && !peer->log.vouches,
+                                  .is_unlisted = config_node(node->config, peer->id) == NULL};
     }
     struct consensus_members members;
     consensus_members(node->consensus, &members);
-    return members_force(&members, &view);
+    struct members_forced plan = members_force(&members, &view);
+    plan.is_lossless = plan.is_lossless && ledger_to_fetch(node, now_ns) == 0;
+    return plan;
 }
 
 static bool has_lasted(const struct node *node, uint64_t ms)
@@ -139,6 +171,27 @@ bool promote_admits(struct node *node, const struct peer_state *asker)
     return can_rejoin(node, asker) && is_due(node, clock_monotonic_ns(node->clock));
 }
 
+/* If it does not, takes the next step towards that, which may restart the node. */
+static bool log_reaches_ledgers(struct node *node, uint32_t sender, uint64_t now_ns)
+{
+    const struct consensus_end ahead = {.index = ledger_to_fetch(node, now_ns)};
+    if (ahead.index != 0) {
+        log_info(PART, "a node without a log has the state at raft index %llu: fetching it",
+                 (unsigned long long)ahead.index);
+        damage_fetch_offered(node, &ahead);
+    }
+    if (!is_log_behind(node)) {
+        return true;
+    }
+    const uint64_t term = ledger_thread_position(node->ledger_thread).term;
+    if (term <= consensus_term(node->consensus)) {
+        resume_run(node, 0, TEXT(""));
+    } else if (consensus_raise_term(node->consensus, sender, term)) {
+        node->gossip_at_ns = 0;
+    }
+    return false;
+}
+
 void promote_tick(struct node *node, uint64_t now_ns)
 {
     struct promote *promote = node->promote;
@@ -151,20 +204,17 @@ void promote_tick(struct node *node, uint64_t now_ns)
     if (!is_due(node, now_ns) || promote->plan.awaits_rejoin) {
         return;
     }
-    if (is_log_behind(node)) {
-        resume_run(node, 0, TEXT(""));
-        return;
-    }
     uint64_t term = consensus_term(node->consensus);
-    uint32_t heard = 0;
+    uint32_t sender = promote->plan.absent; /* the last node of a shrink hears nobody */
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
         if (peer_reachable(peer, now_ns)) {
-            heard = peer->id;
+            sender = peer->id;
             term = peer->status.term > term ? peer->status.term : term;
         }
     }
-    if (!consensus_force_voters(node->consensus, &promote->plan.voters, heard, term)) {
+    if (!log_reaches_ledgers(node, sender, now_ns) ||
+        !consensus_force_voters(node->consensus, &promote->plan.voters, sender, term)) {
         return;
     }
     if (needs_no_command(node)) {

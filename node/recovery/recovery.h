@@ -39,6 +39,7 @@ void short_log_report(const struct node *node, struct link_log *log);
 /* The last term that this process led, or 0. */
 uint64_t short_log_led_term(const struct node *node);
 bool short_log_is_restricted(const struct node *node);
+struct lost_change short_log_lost_change(const struct node *node);
 /* A peer remembers a longer log. While the vote is restricted, the log then counts as torn. */
 void short_log_tear(struct node *node);
 
@@ -191,6 +192,9 @@ void node_give_up(struct node *node);
  * tell. Any thread.
  */
 void damage_log_note(struct node *node);
+/* Restarts to fetch this state, whose term may be 0. If no peer sends it, the ledger stays. */
+void damage_fetch_offered(struct node *node, const struct consensus_end *end)
+    __attribute__((noreturn));
 /* What the ledger had from the log when it was opened; 0 where all of it was copied. */
 uint64_t damage_opened_index(struct node *node);
 /* Its data is the node. Any thread; the process restarts to fetch the state, or ends. */

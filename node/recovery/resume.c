@@ -8,11 +8,25 @@
 #include "base/mutant.h"
 #include "base/system/log.h"
 #include "node/datadir/log_repair.h"
+#include "node/policy/members.h"
 
 #include <errno.h>
 #include <string.h>
 
 static const char *const PART = "doubt";
+
+/* This log may have missed a shrink that cluster.conf shows. */
+static uint32_t voters_kept(const struct node *node)
+{
+    const struct consensus_voters voters = consensus_voters(node->consensus);
+    uint32_t kept = node_voters(node);
+    for (uint32_t i = 0; i < voters.count && kept > 1; i++) {
+        const uint64_t raft_id = voters.raft_ids[i];
+        kept -= members_is_deleted(raft_id,
+                                   config_node(node->config, consensus_number(raft_id)) == NULL);
+    }
+    return kept;
+}
 
 struct resume_need resume_need(const struct node *node, uint32_t faulty)
 {
@@ -34,26 +48,28 @@ struct resume_need resume_need(const struct node *node, uint32_t faulty)
         }
         if (is_up && told_can_vote(peer)) {
             others++;
-        } else if (need.absent == 0 || !peer->log.stands_aside) {
+        } else if (need.absent == 0 ||
+                   (!peer->log.stands_aside && config_node(node->config, peer->id) != NULL)) {
             need.absent = peer->id;
             need.facts.is_replaced = peer->log.stands_aside;
         }
     }
     /* A short log may list outdated voters, so its node goes by whether a peer hears a quorum. */
     const bool is_own = faulty == node->id && !MUTANT("short-log-counts-voters");
-    need.facts.is_needed = node->leader == 0 && (others + 1 == quorum || (is_own && has_candidate));
+    const bool is_decisive =
+        others + 1 == quorum || (others + 1 < quorum && others + 1 > voters_kept(node) / 2);
+    need.facts.is_needed = node->leader == 0 && (is_decisive || (is_own && has_candidate));
     need.lacks_two = node->leader == 0 && need.absent != 0 && others + 2 == quorum;
     need.facts.has_absent = need.absent != 0;
     need.facts.is_commanded = waiver_node(node) != 0;
     return need;
 }
 
-/* A node that has just rejoined gets its vote from one whose log reaches its ledger (promote.c). */
-static bool could_be_promoted(const struct node *node, const struct rejoin_ask *ask)
+/* A node that has just rejoined gets its vote from one that has a log (promote.c). */
+static bool could_be_promoted(const struct node *node)
 {
-    const uint64_t index = ledger_thread_position(node->ledger_thread).index;
-    return !node->votes && consensus_last_index(node->consensus) == 0 && index != 0 &&
-           index <= ask->index;
+    return !node->votes && consensus_last_index(node->consensus) == 0 &&
+           ledger_thread_position(node->ledger_thread).index != 0;
 }
 
 static struct resume_need need_of(const struct node *node, const struct peer_state *asker)
@@ -63,7 +79,7 @@ static struct resume_need need_of(const struct node *node, const struct peer_sta
         return (struct resume_need){0};
     }
     struct resume_need need = resume_need(node, asker->id);
-    need.facts.is_needed = need.facts.is_needed || (need.lacks_two && could_be_promoted(node, ask));
+    need.facts.is_needed = need.facts.is_needed || (need.lacks_two && could_be_promoted(node));
     if ((ask->flags & ASKER_HAS_GAP) != 0) {
         /* If this node has missed a growth, the voters that it does not know have the state. */
         need.facts.is_needed =

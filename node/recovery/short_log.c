@@ -52,6 +52,7 @@ void short_log_report(const struct node *node, struct link_log *log)
     log->term = consensus_term(node->consensus);
     log->wanted_term = node->short_log->needs_term ? node->short_log->term + 1 : 0;
     log->is_cut_off = node->short_log->cut_off_ms >= PEER_SILENT_MS;
+    log->lost = short_log_lost_change(node);
 }
 
 void short_log_on_change(void *data, const struct voters_change *change)
@@ -67,6 +68,14 @@ static bool lacks_change(const struct node *node)
     const struct consensus_end stored = consensus_stored_end(node->consensus);
     return consensus_end_before(&stored, &node->short_log->change.at) &&
            !MUTANT("lost-change-ignored");
+}
+
+struct lost_change short_log_lost_change(const struct node *node)
+{
+    const struct voters_change *change = &node->short_log->change;
+    return lacks_change(node) && change->after.count != 0
+               ? (struct lost_change){change->at, change->after}
+               : (struct lost_change){0};
 }
 
 /* Neither the log nor cluster.conf need name these voters. */

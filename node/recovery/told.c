@@ -547,6 +547,7 @@ void told_on_log(struct node *node, uint32_t id, const struct link_log *told)
     log->is_cut_off = told->is_cut_off;
     log->vouches = told->vouches;
     log->voters = told->voters;
+    log->lost = told->lost;
     log->stands_aside = told->stands_aside;
     log->ask = (struct rejoin_ask){0};
     log->asks_until_ms = 0;

@@ -128,7 +128,7 @@ struct rejoin_ask {
     uint64_t term;                 /* its stored term once it asks to resume, or else 0 */
     uint32_t flags;                /* enum asker_flag */
     struct consensus_end copy_end; /* of a copy's log; else {0} */
-    uint32_t nodes;                /* in its cluster.conf, with ASKER_HAS_GAP; else 0 */
+    uint32_t nodes;                /* of its cluster, with ASKER_HAS_GAP; else 0 */
 };
 
 #endif

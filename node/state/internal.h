@@ -53,6 +53,7 @@ struct peer_log {
     bool is_cut_off;
     bool vouches;
     struct consensus_voters voters;
+    struct lost_change lost;
     bool stands_aside;            /* also set while it is quarantined as a faulty node */
     struct rejoin_ask ask;        /* its last request from quarantine; {0} once it has left that */
     uint64_t asks_until_ms;       /* until then it counts as asking (rejoin.c) */

@@ -191,6 +191,14 @@ static struct consensus_end end_read(struct reader *reader)
     return (struct consensus_end){.term = term, .index = read_u64(reader)};
 }
 
+static void voters_write(struct buffer *out, const struct consensus_voters *voters)
+{
+    write_u8(out, (uint8_t)voters->count);
+    for (uint32_t i = 0; i < voters->count; i++) {
+        write_u64(out, voters->raft_ids[i]);
+    }
+}
+
 static void log_write(struct buffer *out, const struct link_log *log)
 {
     write_u64(out, log->raft_id);
@@ -207,9 +215,10 @@ static void log_write(struct buffer *out, const struct link_log *log)
     write_u8(out, log->stands_aside ? 1 : 0);
     write_u8(out, log->is_cut_off ? 1 : 0);
     write_u8(out, log->vouches ? 1 : 0);
-    write_u8(out, (uint8_t)log->voters.count);
-    for (uint32_t i = 0; i < log->voters.count; i++) {
-        write_u64(out, log->voters.raft_ids[i]);
+    voters_write(out, &log->voters);
+    if (log->lost.after.count != 0) {
+        end_write(out, &log->lost.at);
+        voters_write(out, &log->lost.after);
     }
 }
 
@@ -248,6 +257,10 @@ static void log_read(struct reader *reader, struct link_log *log)
     }
     if (reader_left(reader) > 0) {
         voters_read(reader, &log->voters);
+    }
+    if (reader_left(reader) > 0) {
+        log->lost.at = end_read(reader);
+        voters_read(reader, &log->lost.after);
     }
     if (log->run == 0) {
         reader->failed = true;

@@ -44,6 +44,12 @@ struct link_applied {
     uint64_t disputed_term;
 };
 
+/* A change of the voters that a node has marked, and that its log lacks. {0}: there is none. */
+struct lost_change {
+    struct consensus_end at;
+    struct consensus_voters after;
+};
+
 /* What tells a disk that went back in time (node/recovery/told.c). */
 struct link_log {
     uint64_t raft_id;               /* the sender's */
@@ -63,6 +69,7 @@ struct link_log {
     /* Since 0.5.0. The sender hears every node that it knows, and the receiver's log is longest. */
     bool vouches;
     struct consensus_voters voters; /* as of `end`; none while a write is under way */
+    struct lost_change lost;
 };
 
 /* Disk and map of a node. */

@@ -19,11 +19,14 @@ void gap_ask(struct node *node, const struct consensus_options *options, uint32_
              const struct position *own)
 {
     const char *path = datadir_raft_path(node->dir);
-    struct rejoin_ask ask = {.index = own->index, .term = log_abandon_look(path, own, true).term};
+    const struct log_remains remains = log_abandon_look(path, own, true);
+    struct rejoin_ask ask = {.index = own->index, .term = remains.term};
     ask.term = datadir_is_doubted(node->dir) ? 0 : ask.term;
     ask.flags = ASKER_IS_FAULTY | ASKER_HAS_GAP | ASKER_LACKS_MEMBERS |
                 (ask.term != 0 ? ASKER_CAN_RESUME : 0U);
-    ask.nodes = node->config->nodes_count;
+    /* cluster.conf may still list nodes that were removed. */
+    const uint32_t listed = node->config->nodes_count;
+    ask.nodes = remains.members != 0 && remains.members < listed ? remains.members : listed;
     struct copy_question question = {.size = COPY_ASK_BYTES};
     copy_rejoin_put(question.bytes, &ask);
     copy_question_ask(node, options, peer, &question);

@@ -72,12 +72,7 @@ bool offer_look(void *data, uint32_t id, const struct consensus_end *end)
         PART,
         "node %u offers the state at raft index %llu, and the local ledger is at %llu: fetching it",
         id, (unsigned long long)end->index, (unsigned long long)position.index);
-    node_give_up(node);
-    damage_log_note(node);
-    if (datadir_offered_write(node->dir, end) != STATUS_OK) {
-        fail_stop(EXIT_DISK, PART, "cannot write the marker file `offered`: check the disk");
-    }
-    node_restart(node);
+    damage_fetch_offered(node, end);
 }
 
 enum status offer_or_need(struct node *node, struct consensus_manifest *manifest, bool *offered)

@@ -55,3 +55,12 @@ def add_nodes(cluster, *numbers):
                                      os.path.join(cluster.dir, f"node{number}.log"))
     cluster.tool("pki", "add", "--dir", cluster.pki, "--nodes", ",".join(map(str, numbers)))
     cluster.write_config()
+
+
+async def shrink(cluster, asked, *numbers):
+    """Removes these nodes, and waits until they have exited. cluster.conf still lists them."""
+    cluster.tool("cluster", "remove", *map(str, numbers), "--node",
+                 f"127.0.0.1:{cluster.nodes[asked].client_port}", timeout_s=60)
+    for number in numbers:
+        await cluster.wait_exit(number, 30)
+        del cluster.nodes[number]

@@ -1,5 +1,4 @@
 """Node 1 has every payment and is absent. No running node has both a ledger and a log for it."""
-import asyncio
 import pathlib
 import shutil
 
@@ -9,10 +8,10 @@ from cluster import wait_until
 from harness import case
 from health import all_spare
 from lmdb_pages import committed, ledger_path
-from membership import add_nodes, join, votes
+from membership import add_nodes, join, shrink, votes
 from raft_files import Ledger, batches, flip, open_segment, overwrite, raft_dir
 from rollback import pay
-from waits import proceed, reported_wait
+from waits import proceed, proceed_until_paying, reported_wait
 
 SHORT_LOG = "snapshot_seconds = 1  snapshot_trailing = 1"
 
@@ -37,11 +36,14 @@ async def node_3_rejoins(ledger):
     await ledger.logged(3, "rejoins as a new member")
 
 
-async def node_1_leaves(run, rejoins, grows):
+async def node_1_leaves(run, rejoins, grows, nodes):
     """Stops all nodes. Node 3 has one payment of two, and with `rejoins` it has no log."""
-    ledger = await Ledger.start(run, 1, raft=SHORT_LOG)
+    ledger = await Ledger.start(run, 1, nodes=nodes, raft=SHORT_LOG)
     cluster = ledger.cluster
     await cluster.lead(1)
+    if nodes == 5:
+        await shrink(cluster, 1, 4, 5)
+        await cluster.wait_equal()
     await ledger.stop(3)
     client = await run.client(cluster, 1)
     await client.call("payment.create", payment(ledger.book.bank, ledger.account, 1,
@@ -76,8 +78,8 @@ async def cannot_go_on_until_removed(ledger, *numbers):
     cluster.start(2, 3)
 
 
-async def journal_is_corrupt(run, rejoins=False, grows=False):
-    ledger = await node_1_leaves(run, rejoins, grows)
+async def journal_is_corrupt(run, rejoins=False, grows=False, nodes=3):
+    ledger = await node_1_leaves(run, rejoins, grows, nodes)
     cluster = ledger.cluster
     file = pathlib.Path(ledger_path(cluster, 2))
     file.write_bytes(file.read_bytes().replace(b"nodes 1 and 2", b"nodes 1 and 3"))
@@ -118,6 +120,11 @@ async def one_command_gives_up_the_missing_state(run):
 @case(150, slow=True)
 async def a_peer_without_a_log_takes_the_command_too(run):
     await goes_on(await journal_is_corrupt(run, rejoins=True), kept=1)
+
+
+@case(150, slow=True)
+async def removed_nodes_in_the_configuration_do_not_hide_the_command(run):
+    await goes_on(await journal_is_corrupt(run, nodes=5), kept=1)
 
 
 @case(200, slow=True)
@@ -173,6 +180,61 @@ async def a_short_log_resumes_beside_a_peer_without_a_log(run):
     await goes_on(ledger, kept=ledger.paid, at=2)
 
 
+async def only_a_node_without_a_log_has_the_last_payments(run, log_is_short):
+    ledger = await Ledger.start(run, 1)
+    cluster = ledger.cluster
+    await cluster.lead(1)
+    before = await committed(cluster, 2)
+    segment = open_segment(cluster, 2)
+    kept = len(batches(segment))
+    await ledger.pay(3)
+    await cluster.wait_equal()
+    await ledger.stop(3)
+    await node_3_rejoins(ledger)
+    cluster.kill(1, 2)
+    pathlib.Path(ledger_path(cluster, 2)).write_bytes(before)
+    writes = batches(segment)
+    if log_is_short:
+        overwrite(segment, writes[kept][0], bytes(writes[-1][2] - writes[kept][0]))
+    else:
+        flip(segment, writes[kept][1] + 4)
+        cluster.declare_damage(2, "its log cannot be used")
+    cluster.start(2)
+    await proceed_until_paying(cluster, 3, 1)
+    await ledger.pay()
+    assert await posted(await run.client(cluster, 2), ledger.account) == ledger.paid
+
+
+@case(150, slow=True)
+async def a_short_log_takes_the_ledger_of_a_peer_without_a_log(run):
+    await only_a_node_without_a_log_has_the_last_payments(run, log_is_short=True)
+
+
+@case(150, slow=True)
+async def a_corrupt_log_takes_it_too(run):
+    await only_a_node_without_a_log_has_the_last_payments(run, log_is_short=False)
+
+
+@case(200, slow=True)
+async def a_log_begins_at_a_ledger_of_a_term_that_it_missed(run):
+    ledger = await Ledger.start(run, 1, nodes=5)
+    cluster = ledger.cluster
+    await cluster.lead(5)
+    await ledger.stop(2)
+    await cluster.lead(1)
+    await ledger.pay(3)
+    await cluster.wait_equal()
+    await ledger.stop(3)
+    await node_3_rejoins(ledger)
+    cluster.kill(1, 4, 5)
+    cluster.start(2)
+    await ledger.logged(2, "serves clients", 2)
+    join(cluster, 4)
+    await proceed_until_paying(cluster, 2, "[15]")
+    await ledger.pay()
+    assert await posted(await run.client(cluster, 2), ledger.account) == ledger.paid
+
+
 @case(150, slow=True)
 async def a_ledger_that_is_ahead_of_its_log_goes_on_beside_a_new_disk(run):
     ledger = await Ledger.start(run, 1, raft=SHORT_LOG)
@@ -190,12 +252,6 @@ async def a_ledger_that_is_ahead_of_its_log_goes_on_beside_a_new_disk(run):
     cluster.kill(3)
     await ledger.logged(2, "serves clients", 3)
     join(cluster, 3)
-
-    async def pays():
-        status = await cluster.status(2)
-        if "proceed --without 1` on node 2" in status["summary"]:
-            await asyncio.to_thread(proceed, cluster, 2, 1)
-        return status["payments_accepted"]
-    await wait_until("payments to run", 90, pays, 0.5)
+    await proceed_until_paying(cluster, 2, 1)
     await ledger.pay()
     assert await posted(await run.client(cluster, 2), ledger.account) == ledger.paid

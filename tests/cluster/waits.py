@@ -1,4 +1,5 @@
 """Waits for an absent node: what status says about them, and the command that ends them."""
+import asyncio
 import pathlib
 import re
 
@@ -32,3 +33,17 @@ async def reported_wait(cluster, asked, code, absent):
 def proceed(cluster, number, absent):
     return cluster.daemon("proceed", "--config", cluster.config, "--node", str(number),
                           "--without", str(absent))
+
+
+async def proceed_until_paying(cluster, asked, absent):
+    """Runs each command that status names for the absent node (a number or a pattern)."""
+    commands = []
+
+    async def pays():
+        status = await cluster.status(asked)
+        if named := re.search(rf"proceed --without ({absent})` on node (\d)", status["summary"]):
+            commands.append(await asyncio.to_thread(proceed, cluster, named[2], named[1]))
+        assert status["payments_accepted"], status["summary"]
+        return True
+    await wait_until("payments to run", 90, pays, 0.5)
+    assert any(command.returncode == 0 for command in commands)

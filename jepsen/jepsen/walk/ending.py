@@ -137,15 +137,16 @@ class Ending:
         self.help_at = world.now() + pause_s
 
     async def _only_outdated_survivors(self, absent: set[int]) -> bool:
-        """Whether a disk is lost, and all remaining voters have missed a shrink."""
+        """Whether a disk is lost, and all remaining voters have missed the removal of a node that
+        once joined. They cannot tell that from a majority which pays elsewhere."""
         world, voteless = self.world, self._voteless()
         if not any(fault.kind == "lost-disk" for fault in world.unrepaired()) or \
                 not checks.may_lack_quorum(self._possible_voters(), absent | voteless):
             return False
-        members = {node.number for node in world.nodes}
+        removed = world.joined - {node.number for node in world.nodes}
         statuses = [await node.result("cluster.status") for node in world.core
                     if node.number not in absent | voteless]
-        return all(any(row["votes"] and row["id"] not in members for row in status.get("nodes", ()))
+        return all(any(row["votes"] and row["id"] in removed for row in status.get("nodes", ()))
                    for status in statuses)
 
     async def _quorum_pays(self, gone: Machine) -> bool:

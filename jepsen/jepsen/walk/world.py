@@ -61,6 +61,7 @@ class World:
         self.leaders: dict[int, int] = {}  # by term
         self.gone: Machine | None = None
         self.unjoined: list[Machine] = []
+        self.joined: set[int] = set()  # have had another Raft id than that of `format`
         self.stranded: list[Machine] = []  # exited with entries that an expired wait gave up
         self.counts: collections.Counter[str] = collections.Counter()
         self.network = net.Network(MACHINES, plan.seed, plan.round_trip_ms)
@@ -287,6 +288,7 @@ class World:
         self.note(f"join on {node}: status {status}")
         if status == 0:
             self.unjoined.remove(node)
+            self.joined.add(node.number)
         elif status in RESTARTED_STATUSES:
             await asyncio.sleep(ASK_S)
         else:
@@ -338,6 +340,7 @@ class World:
                 fault.dropped += fault.after_damage
                 fault.resumed = True
         elif "rejoins as a new member" in line:
+            self.joined.add(node.number)
             for fault in own:
                 fault.lost_vote |= not fault.in_ledger
             if self.copies.pop(node, None) is not None:

@@ -298,10 +298,70 @@ static void one_of_two_voters_has_every_entry_unless_a_member_is_absent(void **s
     assert_false(members_force(&world.members, &world.view).is_lossless);
 }
 
+static void a_node_that_missed_its_removal_breaks_a_tie(void **state)
+{
+    (void)state;
+    struct world world = world_of(4);
+    becomes(&world, LIFE(2));
+    world.view.nodes[1].stands_aside = true;
+    world.view.nodes[2].reachable = world.view.nodes[3].reachable = false;
+    const struct members_forced forced = members_force(&world.members, &world.view);
+    assert_true(forced.absent == 4 && forced.voters.count == 5 && !forced.is_lossless);
+    member(&world, LIFE(5), MEMBER_STANDBY); /* then the running one is an old disk */
+    assert_int_equal(members_force(&world.members, &world.view).absent, 0);
+}
+
+/* Only nodes 1 and 2 of five voters run. */
+static struct world outdated_world(void)
+{
+    struct world world = world_of(5);
+    for (uint32_t i = 2; i < 5; i++) {
+        world.view.nodes[i].reachable = false;
+    }
+    return world;
+}
+
+static void a_lost_shrink_counts_if_this_node_remains(void **state)
+{
+    (void)state;
+    struct world world = outdated_world();
+    assert_int_equal(members_force(&world.members, &world.view).absent, 0);
+    world.view.lost = (struct consensus_voters){{1, 2, 3}, 3};
+    const struct members_forced forced = members_force(&world.members, &world.view);
+    assert_true(forced.absent == 3 && forced.voters.count == 3 && !forced.is_lossless);
+    world.view.lost = (struct consensus_voters){{1, 3, 4}, 3};
+    assert_int_equal(members_force(&world.members, &world.view).absent, 0);
+    world.view.lost = (struct consensus_voters){{2}, 1};
+    assert_int_equal(members_force(&world.members, &world.view).absent, 0);
+    for (world.view.lost.count = 0; world.view.lost.count < MEMBERS_MAX; world.view.lost.count++) {
+        world.view.lost.raft_ids[world.view.lost.count] = 1;
+    }
+    assert_int_equal(members_force(&world.members, &world.view).voters.count, 1);
+}
+
+static void the_configuration_counts_only_beside_a_new_disk(void **state)
+{
+    (void)state;
+    struct world world = outdated_world();
+    world.view.nodes[3].is_unlisted = world.view.nodes[4].is_unlisted = true;
+    assert_int_equal(members_force(&world.members, &world.view).absent, 0);
+    becomes(&world, LIFE(2));
+    world.view.nodes[1].stands_aside = true;
+    const struct members_forced forced = members_force(&world.members, &world.view);
+    assert_true(forced.absent == 3 && forced.voters.count == 3 && !forced.is_lossless);
+    /* These two were added, and a file from before the growth lacks them too. */
+    world.members.list[3].raft_id = LIFE(4);
+    world.members.list[4].raft_id = LIFE(5);
+    assert_int_equal(members_force(&world.members, &world.view).absent, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_voters_stay_until_one_that_stays_has_a_vote),
+        cmocka_unit_test(a_node_that_missed_its_removal_breaks_a_tie),
+        cmocka_unit_test(a_lost_shrink_counts_if_this_node_remains),
+        cmocka_unit_test(the_configuration_counts_only_beside_a_new_disk),
         cmocka_unit_test(a_forced_change_must_give_a_quorum_that_is_lacking),
         cmocka_unit_test(one_of_two_voters_has_every_entry_unless_a_member_is_absent),
         cmocka_unit_test(who_is_as_he_was_changes_nothing),

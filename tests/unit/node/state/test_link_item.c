@@ -241,7 +241,8 @@ static void test_log_item(void **state)
                                      .committed = {3, 95},
                                      .members_index = 12,
                                      .is_member = true,
-                                     .voters = {{1, 2, UINT64_C(9) << 32 | 5}, 3}}};
+                                     .voters = {{1, 2, UINT64_C(9) << 32 | 5}, 3},
+                                     .lost = {{3, 101}, {{1, 2}, 2}}}};
     struct link_item read;
     round_trip(&item, &read);
     assert_memory_equal(&read.log, &item.log, sizeof(item.log));
