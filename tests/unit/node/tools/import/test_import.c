@@ -13,24 +13,32 @@ enum { DRAWS = 6000, PATH_BYTES = 512 };
 
 static struct model_world world;
 
-static void holds_expire(int64_t time_ns)
-{
-    struct model *model = &world.model;
-    for (uint64_t i = 0; i < model->holds_count;) {
-        const struct model_posted *hold = &model->list[model->holds[i++]];
-        if (hold->ends_ns <= time_ns && model_status(model, hold->id) == PAYMENT_HELD) {
-            (void)model_end(model, time_ns, 0);
-            world.ended++;
-            i = 0;
-        }
-    }
-}
-
 static void credit_expire(int64_t time_ns)
 {
     struct model *model = &world.model;
     while (model_due(model, time_ns) != MODEL_NONE) {
         (void)model_expire(model, model_due(model, time_ns), &(struct uuid){0}, 1, time_ns);
+    }
+}
+
+/* In the order of time: credit that expires before a hold on it ends is returned in two parts. */
+static void holds_expire(int64_t time_ns)
+{
+    struct model *model = &world.model;
+    for (;;) {
+        int64_t first_ns = INT64_MAX;
+        for (uint64_t i = 0; i < model->holds_count; i++) {
+            const struct model_posted *hold = &model->list[model->holds[i]];
+            if (hold->ends_ns < first_ns && model_status(model, hold->id) == PAYMENT_HELD) {
+                first_ns = hold->ends_ns;
+            }
+        }
+        if (first_ns > time_ns) {
+            return;
+        }
+        credit_expire(first_ns - 1);
+        (void)model_end(model, first_ns, 0);
+        world.ended++;
     }
 }
 
