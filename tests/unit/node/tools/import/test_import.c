@@ -13,6 +13,8 @@ enum { DRAWS = 6000, PATH_BYTES = 512 };
 
 static struct model_world world;
 
+enum { DRAWS_MAX = 4 * DRAWS };
+
 static void credit_expire(int64_t time_ns)
 {
     struct model *model = &world.model;
@@ -75,6 +77,11 @@ static void line_try(FILE *file, struct model_command command)
     world.leader.now_ns += 1000000 + (int64_t)model_below(&world, 50000000);
 }
 
+static bool is_varied(void)
+{
+    return world.ended > 0 && world.model.expiries_count > 0 && world.model.posted > DRAWS / 20;
+}
+
 static void history_write(const char *path)
 {
     FILE *file = fopen(path, "we");
@@ -86,7 +93,7 @@ static void history_write(const char *path)
     for (int i = 0; i < 20; i++) {
         line_try(file, model_account_command(&world, i));
     }
-    for (uint32_t i = 0; i < DRAWS; i++) {
+    for (uint32_t i = 0; i < DRAWS || (i < DRAWS_MAX && !is_varied()); i++) {
         const struct model_command command = model_random_command(&world);
         if (command.kind == COMMAND_PAYMENT || command.kind == COMMAND_ACCOUNT_OPEN ||
             command.kind == COMMAND_ACCOUNT_UPDATE) {
@@ -123,12 +130,11 @@ static void an_import_agrees_with_the_model(void **state)
     char *dir = test_dir_make();
     (void)snprintf(from, sizeof(from), "%s/history.jsonl", dir);
     (void)snprintf(to, sizeof(to), "%s/backup", dir);
-    model_world_open(&world, DRAWS);
+    model_world_open(&world, DRAWS_MAX);
     world.model.level = 5;
     world.cards_percent = 50;
     history_write(from);
-    assert_true(world.ended > 0 && world.model.expiries_count > 0 &&
-                world.model.posted > DRAWS / 20);
+    assert_true(is_varied());
 
     assert_int_equal(import_run(from, to, NULL, NULL), EXIT_DONE);
     driver_open(&world.follower);
