@@ -193,12 +193,15 @@ struct plan {
     uint32_t gained; /* further running nodes that get a vote */
 };
 
-/* A node that has missed its removal still counts itself as a voter. */
+/*
+ * A node that has missed its removal still counts itself as a voter. It may only stand in beside a
+ * replaced disk, or else the removed nodes of any shrink could become a second cluster.
+ */
 static bool may_gain_a_vote(const struct consensus_members *members,
-                            const struct members_node *node)
+                            const struct members_node *node, bool has_replaced)
 {
     return node->reachable && voter_of(members, node->id) == NULL &&
-           (node->stands_aside || members_lives(members, node->id) == 0);
+           (node->stands_aside || (has_replaced && members_lives(members, node->id) == 0));
 }
 
 /* An old incarnation never votes again, so every quorum of `members` overlaps every new one. */
@@ -237,7 +240,7 @@ static struct plan plan_make(const struct consensus_members *members,
     forced->absent = forced->all_run ? replaced : forced->absent;
     forced->is_lossless = forced->is_lossless && forced->all_run && 2 * plan.up == voters->count;
     for (uint32_t i = 0; i < view->nodes_count && voters->count % 2 == 0; i++) {
-        if (may_gain_a_vote(members, &view->nodes[i]) && !forced->is_lossless) {
+        if (may_gain_a_vote(members, &view->nodes[i], replaced != 0) && !forced->is_lossless) {
             voters->raft_ids[voters->count++] = view->nodes[i].raft_id;
             plan.gained++;
         }

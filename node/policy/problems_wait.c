@@ -102,10 +102,15 @@ void problems_wait_show(struct cluster_status *status)
     for (uint32_t i = 0; i < status->nodes_count && !status->payments_accepted; i++) {
         const struct cluster_node *node = &status->nodes[i];
         char text[PROBLEM_TEXT_BYTES];
-        if ((vote_wait_blocks(status, node) && problems_vote_wait(status, node, text)) ||
+        const bool lacks_vote =
+            vote_wait_blocks(status, node) && problems_vote_wait(status, node, text);
+        if (lacks_vote ||
             (gauge_of(node, METRIC_DECIDING_NODE) != 0 && problems_agreement_wait(node, text))) {
-            (void)snprintf(status->summary, sizeof(status->summary), "Payments have stopped. N%s.",
-                           text + 1);
+            (void)snprintf(status->summary, sizeof(status->summary),
+                           "Payments have stopped. N%s.%s", text + 1,
+                           lacks_vote ? " Before you go on without a node, stop every node that is "
+                                        "only cut off."
+                                      : "");
             return;
         }
     }

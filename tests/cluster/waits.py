@@ -25,6 +25,7 @@ async def reported_wait(cluster, asked, code, absent):
     async def reported():
         status = await cluster.status(asked)
         assert re.search(command, status["summary"]), status["summary"]
+        assert code != "vote_withheld" or "only cut off" in status["summary"], status["summary"]
         return next((problem["node"] for problem in status["problems"]
                      if problem["code"] == code and re.search(command, problem["text"])), None)
     return await wait_until(f"the problem {code}", 40, reported)

@@ -311,6 +311,16 @@ static void a_node_that_missed_its_removal_breaks_a_tie(void **state)
     assert_int_equal(members_force(&world.members, &world.view).absent, 0);
 }
 
+/* Node 2 may have removed both running nodes, and pay alone. */
+static void two_removed_nodes_are_no_quorum(void **state)
+{
+    (void)state;
+    struct world world = world_of(2);
+    world.view.nodes_count = 3;
+    world.view.nodes[1].reachable = false;
+    assert_int_equal(members_force(&world.members, &world.view).absent, 0);
+}
+
 /* Only nodes 1 and 2 of five voters run. */
 static struct world outdated_world(void)
 {
@@ -360,6 +370,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_voters_stay_until_one_that_stays_has_a_vote),
         cmocka_unit_test(a_node_that_missed_its_removal_breaks_a_tie),
+        cmocka_unit_test(two_removed_nodes_are_no_quorum),
         cmocka_unit_test(a_lost_shrink_counts_if_this_node_remains),
         cmocka_unit_test(the_configuration_counts_only_beside_a_new_disk),
         cmocka_unit_test(a_forced_change_must_give_a_quorum_that_is_lacking),
