@@ -251,7 +251,8 @@ static void guard_put_done(struct raft_io_snapshot_put *inner, int error)
     if (error != RAFT_CANCELED) {
         (void)guard_check(guard, error, "storing a snapshot");
     }
-    guard->put.done(guard->put.outer, error);
+    /* While it closes, raft 0.22 frees a received snapshot only if storing it was cancelled. */
+    guard->put.done(guard->put.outer, guard->raft->legacy.closing ? RAFT_CANCELED : error);
 }
 
 static int guard_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *request,

@@ -40,6 +40,16 @@ static int fake_send(struct raft_io *io, struct raft_io_send *request,
     return 0;
 }
 
+static int fake_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *request,
+                    const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb done)
+{
+    (void)io;
+    (void)trailing;
+    (void)snapshot;
+    done(request, 0);
+    return 0;
+}
+
 static void raft_recv(struct raft_io *io, struct raft_message *message)
 {
     (void)message;
@@ -52,6 +62,7 @@ static struct fake *fake_open(void)
     assert_non_null(fake);
     fake->io = (struct raft_io){
         .version = 1, .impl = fake, .data = &fake->raft, .start = fake_start, .send = fake_send};
+    fake->io.snapshot_put = fake_put;
     fake->raft.io = &fake->io;
     fake->raft.data = &fake->consensus;
     fake->consensus.raft = &fake->raft;
@@ -517,6 +528,32 @@ static void snapshot_goes_out_with_the_term_of_its_index(void **state)
     free(fake);
 }
 
+static void raft_put_snapshot(struct raft_io_snapshot_put *request, int status)
+{
+    *(int *)request->data = status;
+}
+
+static void an_install_that_ends_during_a_stop_counts_as_cancelled(void **state)
+{
+    (void)state;
+    struct fake *fake = fake_open();
+    int status = -1;
+    struct raft_io_snapshot_put request = {.data = &status};
+    char manifest[MANIFEST_BYTES] = "manifest";
+    struct raft_buffer buffer = {.base = manifest, .len = sizeof(manifest)};
+    struct raft_snapshot snapshot = {.index = 9, .term = 4, .bufs = &buffer, .n_bufs = 1};
+    assert_int_equal(raft_configuration_add(&snapshot.configuration, 5, "5", RAFT_VOTER), 0);
+    assert_int_equal(fake->io.snapshot_put(&fake->io, 0, &request, &snapshot, raft_put_snapshot),
+                     0);
+    assert_int_equal(status, 0);
+    fake->raft.legacy.closing = true;
+    assert_int_equal(fake->io.snapshot_put(&fake->io, 0, &request, &snapshot, raft_put_snapshot),
+                     0);
+    assert_int_equal(status, RAFT_CANCELED);
+    raft_configuration_close(&snapshot.configuration);
+    free(fake);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -536,6 +573,7 @@ int main(void)
         cmocka_unit_test(refusals_of_an_old_term_are_no_success),
         cmocka_unit_test(what_the_snapshot_covers_is_not_refused),
         cmocka_unit_test(snapshot_goes_out_with_the_term_of_its_index),
+        cmocka_unit_test(an_install_that_ends_during_a_stop_counts_as_cancelled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
