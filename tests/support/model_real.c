@@ -214,7 +214,7 @@ struct model_grant model_grant_update(int id, const struct rule_update *update)
                                 .max = update->max,
                                 .until_ns = update->has_until ? update->until_ns : 0,
                                 .has_counts_forced = update->has_counts_forced,
-                                .counts_forced = update->counts_forced,
+                                .counts_forced = update->has_counts_forced && update->counts_forced,
                                 .has_if_seq = update->has_if_seq,
                                 .if_seq = update->if_seq};
 }
