@@ -25,8 +25,9 @@ enum {
     LEVEL_WALLET = 3,         /* may, tier, restores, exempt_forced, all_captures */
     LEVEL_ERASURE = 3,        /* new metadata is erasable (ledger/rules/erasure.c) */
     LEVEL_PERIOD = 3,
-    LEVEL_BOOKS = 4, /* zone, future_seconds, `period` in may, restores_unapproved */
-    LEVEL_CARDS = 5, /* ledger/rules/cards/ and ledger/rules/credit/ */
+    LEVEL_BOOKS = 4,           /* zone, future_seconds, `period` in may, restores_unapproved */
+    LEVEL_CARDS = 5,           /* ledger/rules/cards/ and ledger/rules/credit/ */
+    LEVEL_ABORTED_CHECKED = 5, /* a used id after a batch's refused item makes the batch void */
     LEVEL_NEWEST = 5 + NEXT_LEVELS
 };
 

@@ -30,6 +30,23 @@ static struct execution execution_of(const struct group *group, uint32_t number)
     return execution;
 }
 
+/* The trial never reaches these payments, yet the client is told that they were not made. */
+static bool rest_has_used_id(const struct group *group, struct reader rest, uint32_t count)
+{
+    if (group->execution.claim == NULL || view_level(group->view) < LEVEL_ABORTED_CHECKED) {
+        return false;
+    }
+    struct entry_item item;
+    struct command command;
+    struct text form;
+    for (; count > 0 && read_payment(&rest, &item, &command, &form) == STATUS_OK; count--) {
+        if (void_id_is_used(group->view, &command.payment)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Finds the first payment that is refused after those before it; group->count where there is none.
  */
 static enum status run_trial(const struct group *group, struct reader items, uint32_t *culprit,
@@ -56,6 +73,9 @@ static enum status run_trial(const struct group *group, struct reader items, uin
             decision->code = void_code(&trial->view, item.expected, decision->code);
         }
         if (decision->code != CODE_OK) {
+            if (rest_has_used_id(group, items, group->count - number - 1)) {
+                decision->code = CODE_INTERNAL;
+            }
             break;
         }
     }

@@ -39,6 +39,13 @@ static bool changes_nothing(struct view *view, const struct command *command)
     return compare_command(view, command, &seen.command).field == FIELD_NONE;
 }
 
+bool void_id_is_used(struct view *view, const struct payment *payment)
+{
+    uint64_t seq = 0;
+    return !payment_shares_id(payment) && !MUTANT("leader-trusted") &&
+           state_payment_seq(view, &payment->id, &seq);
+}
+
 bool void_command_fits(struct view *view, const struct claim *claim, const struct command *command)
 {
     /* A suspect leader may have given the next number to an object that is void here. */
@@ -48,10 +55,7 @@ bool void_command_fits(struct view *view, const struct claim *claim, const struc
     if (command->kind != COMMAND_PAYMENT) {
         return view_level(view) < LEVEL_LEADER_CHECKED || !changes_nothing(view, command);
     }
-    uint64_t seq = 0;
-    const bool is_used = !payment_shares_id(&command->payment) && !MUTANT("leader-trusted") &&
-                         state_payment_seq(view, &command->payment.id, &seq);
-    return !is_used && resolve_holds(view, &command->payment);
+    return !void_id_is_used(view, &command->payment) && resolve_holds(view, &command->payment);
 }
 
 void void_record(struct view *view, const struct execution *execution, uint64_t seq,

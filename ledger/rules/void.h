@@ -10,6 +10,9 @@
 #include "ledger/model/level.h"
 #include "ledger/rules/execute.h"
 
+/* Whether a logged payment reuses an id. */
+bool void_id_is_used(struct view *view, const struct payment *payment);
+
 /* Whether the ids, names and numbers of a logged command are right for this state. */
 bool void_command_fits(struct view *view, const struct claim *claim, const struct command *command);
 

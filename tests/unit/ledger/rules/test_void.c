@@ -69,6 +69,12 @@ static int set_up(void **state)
     return set_up_at(LEVEL_LEADER_CHECKED);
 }
 
+static int set_up_level_5(void **state)
+{
+    (void)state;
+    return set_up_at(5);
+}
+
 static int set_up_level_2(void **state)
 {
     (void)state;
@@ -161,6 +167,19 @@ static void an_atomic_batch_with_a_used_id_is_void_as_a_whole(void **state)
                                    make_payment(1, "bank", "alice", 100)};
     assert_int_equal(run_all(REQUEST_ATOMIC, both, 2), CODE_OK);
     assert_true(is_void(5) && is_void(6) && driver_posted(&follower, "alice") == 100);
+}
+
+/* The leader tells the client that payment 1 was aborted, although it is posted. */
+static void a_used_id_after_the_refused_item_is_void_from_level_5(void **state)
+{
+    (void)state;
+    lose_id(1);
+    const struct command both[] = {make_payment(2, "alice", "bank", 999),
+                                   make_payment(1, "bank", "alice", 100)};
+    assert_int_equal(run_all(REQUEST_ATOMIC, both, 2), CODE_INSUFFICIENT_FUNDS);
+    const bool is_checked = ledger_position(follower.ledger).level >= 5;
+    assert_true(followed.different == is_checked);
+    assert_true(is_void(5) == is_checked && is_void(6) == is_checked);
 }
 
 /* The leader told the client that it was refused. */
@@ -276,12 +295,15 @@ static void below_level_3_the_own_refusal_stands(void **state)
 
 #define TEST(name)         cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 #define TEST_LEVEL_2(name) cmocka_unit_test_setup_teardown(name, set_up_level_2, tear_down)
+#define TEST_LEVEL_5(name) cmocka_unit_test_setup_teardown(name, set_up_level_5, tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_used_id_is_void_and_the_other_payments_stand),
         TEST(an_atomic_batch_with_a_used_id_is_void_as_a_whole),
+        TEST(a_used_id_after_the_refused_item_is_void_from_level_5),
+        TEST_LEVEL_5(a_used_id_after_the_refused_item_is_void_from_level_5),
         TEST(a_payment_that_the_leader_refused_is_not_posted),
         TEST(a_refund_of_the_wrong_rest_is_void),
         TEST(a_hidden_account_consumes_no_id),
