@@ -135,9 +135,16 @@ static void report_log(struct node *node, enum shortage shortage, const struct r
              report->address);
 }
 
-/* While the node rejects everyone, the status must not blame a client. */
-static bool rejects_all(const struct admission *admission)
+/* While the node or a stopping leader rejects everyone, the status must not blame a client. */
+static bool rejects_all(const struct node *node, uint64_t now_ns)
 {
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer_reachable(peer, now_ns) && (peer->status.flags & PEER_STOPPING) != 0) {
+            return true;
+        }
+    }
+    const struct admission *admission = &node->admission;
     return atomic_load(&admission->comparing) || atomic_load(&admission->doubted) ||
            atomic_load(&admission->unagreed) || atomic_load(&admission->full) ||
            admission_storage_paced(admission);
@@ -150,7 +157,7 @@ void overload_look(struct node *node, uint64_t now_ns)
     for (uint32_t i = SHORTAGE_NONE + 1; i < SHORTAGES; i++) {
         struct report *report = &node->overload->reports[i];
         pthread_mutex_lock(&node->overload->lock);
-        if (report->is_new && (kinds[i].reason != NULL || !rejects_all(&node->admission))) {
+        if (report->is_new && (kinds[i].reason != NULL || !rejects_all(node, now_ns))) {
             report->shown_until_ns = now_ns + kinds[i].shown_ms * UINT64_C(1000000);
         }
         const struct report seen = *report;

@@ -248,12 +248,28 @@ static void refusals_are_in_the_log_with_their_reason(void **state)
     assert_null(strstr(line + 20, "rejected as")); /* the next one in 10 s */
 }
 
+static void a_stopping_leader_is_not_blamed_on_a_client(void **state)
+{
+    struct node_rig *rig = *state;
+    for (int is_stopping = 1; is_stopping >= 0; is_stopping--) {
+        const struct link_status told = {.client_address = TEXT("localhost:2"),
+                                         .term = 1,
+                                         .flags = is_stopping ? PEER_STOPPING : 0};
+        gossip_on_status(&rig->node, 2, &told);
+        overload_note(&rig->node, SHORTAGE_WRITES, 0, "127.0.0.1:1");
+        overload_look(&rig->node, rig->now_ns);
+        assert_int_equal(metric_get(&rig->node.metrics, METRIC_SHORTAGE),
+                         is_stopping ? SHORTAGE_NONE : SHORTAGE_WRITES);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, node_rig_tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_leader_without_room_hands_over_to_one_that_has_it),
+        TEST(a_stopping_leader_is_not_blamed_on_a_client),
         TEST(where_nobody_has_room_payments_are_refused),
         TEST(followers_without_room_make_the_leader_refuse),
         TEST(writes_slow_down_with_the_space_of_the_quorum),
