@@ -199,9 +199,9 @@ struct model_command agents_command(const struct command *logged)
         if (text_equal(command_text(logged, FIELD_ID), text_of(model_rule_name(id)))) {
             const bool updates =
                 logged->kind == COMMAND_MANDATE_UPDATE || logged->kind == COMMAND_RULE_UPDATE;
-            return (struct model_command){
-                .kind = logged->kind,
-                .grant = updates ? model_grant_update(id, &logged->rule_update) : grants[id]};
+            return (struct model_command){.kind = logged->kind,
+                                          .grant = updates ? model_grant_update(id, logged)
+                                                           : grants[id]};
         }
     }
     world_fail("nobody has sent this %s", command_row(logged->kind)->method);

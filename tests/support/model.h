@@ -289,7 +289,7 @@ i128 model_own_money(const struct model *model, int account);
 bool model_follower_posts(enum field follows);
 
 /* The model's form of the update of the mandate or rule with this id. */
-struct model_grant model_grant_update(int id, const struct rule_update *update);
+struct model_grant model_grant_update(int id, const struct command *command);
 /* Is it the end of a hold or an expiry, which the leader makes itself? */
 bool model_is_own(const struct command *command);
 

@@ -207,14 +207,17 @@ static struct rule_update real_rule_update(const struct model_grant *grant)
                                 .if_seq = grant->has_if_seq ? grant->if_seq : 0};
 }
 
-struct model_grant model_grant_update(int id, const struct rule_update *update)
+struct model_grant model_grant_update(int id, const struct command *command)
 {
+    const struct rule_update *update = &command->rule_update;
+    const bool is_rule = command->kind == COMMAND_RULE_UPDATE; /* the other's fields are unset */
+    const bool has_counts_forced = is_rule && update->has_counts_forced;
     return (struct model_grant){.id = id,
                                 .has_max = update->has_max,
                                 .max = update->max,
-                                .until_ns = update->has_until ? update->until_ns : 0,
-                                .has_counts_forced = update->has_counts_forced,
-                                .counts_forced = update->has_counts_forced && update->counts_forced,
+                                .until_ns = !is_rule && update->has_until ? update->until_ns : 0,
+                                .has_counts_forced = has_counts_forced,
+                                .counts_forced = has_counts_forced && update->counts_forced,
                                 .has_if_seq = update->has_if_seq,
                                 .if_seq = update->if_seq};
 }

@@ -348,7 +348,7 @@ enum code office_run(struct office *office, const struct command *command, int64
             (struct model_credit){open->expires_at_ns, OFFICE_SELLER, MODEL_PAYS_ANY, OFFICE_SHOP};
     } else if (command->kind == COMMAND_RULE_UPDATE) {
         const int id = index_of(&(struct ref){.text = command->rule_update.id}, model_rule_name, 0);
-        same.grant = model_grant_update(id, &command->rule_update);
+        same.grant = model_grant_update(id, command);
     } else if (command->kind == COMMAND_USER_UPDATE) {
         same.change.user = index_of(&command->user_update.user, model_user_name, 0);
         same.change.has_frozen = true;
