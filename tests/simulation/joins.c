@@ -4,6 +4,7 @@
 #include "base/mutant.h"
 #include "node/cluster/cluster.h"
 #include "tests/simulation/faults.h"
+#include "tests/simulation/times.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -161,6 +162,7 @@ void joins_two_go(const struct process *one, const struct process *other)
     joins.count++;
     joins.wish =
         (struct members_wish){.want = MEMBERS_REMOVE, .count = 2, .nodes = {one->id, other->id}};
+    times_shrink(one, other);
     world_note("two go", one->id, other->id);
     wish_run(NULL);
 }
