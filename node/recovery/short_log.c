@@ -331,7 +331,8 @@ static bool wait_tick(struct node *node, bool is_leaderless, bool is_blocked, ui
     const uint64_t gap_ms = now_ms - state->ticked_ms;
     const uint64_t passed_ms = gap_ms < STATUS_PERIOD_MS ? gap_ms : TICK_MS;
     state->ticked_ms = now_ms;
-    state->waited_ms = is_blocked ? state->waited_ms + passed_ms : 0;
+    /* A copy that returns after `moved` is heard before it is reachable, and gets the full wait. */
+    state->waited_ms = is_blocked && !state->awaits_copy ? state->waited_ms + passed_ms : 0;
     state->leaderless_ms = is_leaderless ? state->leaderless_ms + passed_ms : 0;
     /* Deleting the marker file is how operators of 0.3.0 end the wait. */
     const bool is_deleted =

@@ -6,10 +6,11 @@ import uuid
 
 from book import posted
 from client import payment
-from cluster import wait_until
+from cluster import free_ports, wait_until
 from harness import case
 from health import all_spare, problems, shown
 from lmdb_pages import ledger_path
+from proxy import Proxy
 from raft_files import Ledger, batches, open_segment, overwrite, raft_dir, tear
 from releases import FIFTH, release_build
 from rollback import put_back
@@ -165,7 +166,7 @@ def move_without_moved(cluster, number):
 
 @case(90, slow=True)
 async def a_copied_directory_is_awaited_and_moved_is_named(run):
-    ledger, _ = await last_write_dropped(run, "peer_wait_seconds = 1")
+    ledger, _ = await last_write_dropped(run, "peer_wait_seconds = 6")
     cluster = ledger.cluster
     reboot(cluster, 2, 3)
     move_without_moved(cluster, 1)
@@ -179,10 +180,19 @@ async def a_copied_directory_is_awaited_and_moved_is_named(run):
     assert "payledgerd moved" in (await cluster.status(3))["summary"]
     await ledger.stop(1)
     cluster.vouch(1, check=True)
-    cluster.start(1)
-    await cluster.wait_leader(40)
-    await ledger.pay()
-    await cluster.wait_equal()
+    # The others hear node 1 before their own connections to it are up.
+    proxy = Proxy(cluster.nodes[1].peer_port, *free_ports(1))
+    cluster.node_lines[1] = f'peer_listen = "127.0.0.1:{proxy.target_port}"'
+    cluster.start(1, config=cluster.write_config(path=cluster.config + ".proxied"))
+    for number in (2, 3):
+        await shown(cluster, number, "no copy", lambda status: "moved" not in status["summary"])
+    await proxy.start()
+    try:
+        await cluster.wait_leader(40)
+        await ledger.pay()
+        await cluster.wait_equal()
+    finally:
+        await proxy.close()
     client = await run.client(cluster, 3)
     assert await posted(client, ledger.account) == ledger.paid
     assert GOES_ON not in cluster.log_text(2) + cluster.log_text(3)
