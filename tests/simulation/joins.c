@@ -162,7 +162,6 @@ void joins_two_go(const struct process *one, const struct process *other)
     joins.count++;
     joins.wish =
         (struct members_wish){.want = MEMBERS_REMOVE, .count = 2, .nodes = {one->id, other->id}};
-    times_shrink(one, other);
     world_note("two go", one->id, other->id);
     wish_run(NULL);
 }
@@ -171,7 +170,10 @@ static void two_go(void)
 {
     const uint32_t first = (uint32_t)dice_below(&joins.dice, processes_count);
     const uint32_t step = 1 + (uint32_t)dice_below(&joins.dice, processes_count - 1);
-    joins_two_go(&processes[first], &processes[(first + step) % processes_count]);
+    const struct process *other = &processes[(first + step) % processes_count];
+    if (times_allow_shrink(&processes[first], other)) {
+        joins_two_go(&processes[first], other);
+    }
 }
 
 static void join_run(void *data)

@@ -9,9 +9,8 @@
 #define AHEAD  (SECOND + SLACK)
 
 static struct {
-    bool sound;         /* a majority of the clocks is right all the time */
-    uint32_t minority;  /* whose clocks may be wrong then, a bit for each place */
-    bool lost_majority; /* a shrink has left too few right clocks */
+    bool sound;        /* a majority of the clocks is right all the time */
+    uint32_t minority; /* whose clocks may be wrong then, a bit for each place */
     int64_t last_ns;
     uint64_t behind_ns;
 } times;
@@ -50,10 +49,10 @@ void times_disturb(struct process *process, struct dice *dice)
     world_note("clock", process->id, (uint64_t)process->wall_offset_ns);
 }
 
-void times_shrink(const struct process *one, const struct process *other)
+bool times_allow_shrink(const struct process *one, const struct process *other)
 {
     const uint32_t wrong = times.minority & ~(1U << one->place | 1U << other->place);
-    times.lost_majority |= 2 * (uint32_t)__builtin_popcount(wrong) > processes_count - 2;
+    return !times.sound || 2 * (uint32_t)__builtin_popcount(wrong) < processes_count - 2;
 }
 
 void times_end(void)
@@ -74,7 +73,7 @@ void times_look(const struct entry_header *header)
     }
     times.last_ns = header->time_ns;
     const int64_t ahead_ns = header->time_ns - true_now();
-    if (times.sound && !times.lost_majority && ahead_ns > AHEAD) {
+    if (times.sound && ahead_ns > AHEAD) {
         world_fail("log time is %lld ms ahead of the true time", (long long)(ahead_ns / 1000000));
     }
     if (times.behind_ns > 0 && -ahead_ns > (int64_t)times.behind_ns) {

@@ -13,8 +13,8 @@ void times_begin(void);
 
 /* A clock is set to some wrong time, or to the right one, or its machine sleeps. */
 void times_disturb(struct process *process, struct dice *dice);
-/* These two are removed. Wrong clocks may then be a majority, which the fault model excludes. */
-void times_shrink(const struct process *one, const struct process *other);
+/* False if this run keeps wrong clocks in a minority, and removing these two could end that. */
+bool times_allow_shrink(const struct process *one, const struct process *other);
 /* All clocks are right again. */
 void times_end(void);
 
