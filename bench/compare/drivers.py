@@ -21,9 +21,12 @@ LISTED = {"account": "bench-0000000", "limit": 1}
 
 
 def call(system: Payledger, node: int, method: str, params: Result) -> Result:
-    reply = system.cluster.post(node, method, params, 60)
-    if "result" not in reply:
-        raise workspace.Failed(f"{method} failed: {reply}")
+    """Retries through an election, which a cluster may begin just after it was resumed."""
+    deadline = time.monotonic() + PAUSE_S_MAX
+    while "result" not in (reply := system.cluster.post(node, method, params, 60)):
+        if reply["error"].get("data", {}).get("code") != "no_leader" or time.monotonic() > deadline:
+            raise workspace.Failed(f"{method} failed: {reply}")
+        time.sleep(POLL_PAUSE_S)
     return dict(reply["result"])
 
 
