@@ -47,10 +47,15 @@ async def replace(cluster):
     await all_spare(cluster)
 
 
-def alarms(cluster):
-    """Leaves out one true alarm: the test's backup is on the disk of the data."""
-    logs = "".join(cluster.log_text(number) for number in cluster.nodes)
-    return set(re.findall(r"problem\W+(\w+): ", logs)) - {"backup_same_disk"}
+def watch_alarms(cluster):
+    """Returns a function that lists the problems which begin from now on, so a slow first election
+    does not count. It leaves out one true alarm: the test's backup is on the disk of the data."""
+    begin = {number: len(cluster.log_text(number)) for number in cluster.nodes}
+
+    def alarms():
+        logs = "".join(cluster.log_text(number)[begin.get(number, 0):] for number in cluster.nodes)
+        return set(re.findall(r"problem\W+(\w+): (?!resolved)", logs)) - {"backup_same_disk"}
+    return alarms
 
 
 @case(150, slow=True)
@@ -70,6 +75,7 @@ async def a_distant_node_is_replaced_under_load(run):
 async def runbooks(run, **options):
     async with contextlib.AsyncExitStack() as stack:
         cluster, stream = await paying_far(run, stack, **options)
+        alarms = watch_alarms(cluster)
 
         async def command(*words):
             await asyncio.to_thread(cluster.tool, *words, "--node", cluster.url(1), timeout_s=90)
@@ -81,7 +87,7 @@ async def runbooks(run, **options):
             await asyncio.to_thread(daemon, cluster, "backup", "--to", "backup", node=2)
             await all_spare(cluster)
         await stream.flowing(300)
-        assert alarms(cluster) == set(), alarms(cluster)
+        assert alarms() == set(), alarms()
         for how in ("stop", "kill"):
             leader, term, begin = await cluster.leader(), stream.newest_term, time.monotonic()
             if how == "kill":
@@ -103,8 +109,8 @@ async def runbooks(run, **options):
         for number in (4, 5):
             await cluster.wait_exit(number, 30)
         await all_spare(cluster)
-        run.note(f"{len(stream.done)} payments; problems: {sorted(alarms(cluster))}")
-        assert alarms(cluster) <= {"no_spare", "node_silent", "payments_stopped"}, alarms(cluster)
+        run.note(f"{len(stream.done)} payments; problems: {sorted(alarms())}")
+        assert alarms() <= {"no_spare", "node_silent", "payments_stopped"}, alarms()
         await ends_well(run, cluster, stream)
 
 
