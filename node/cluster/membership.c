@@ -179,6 +179,18 @@ static void members_look(struct node *node, uint64_t now_ns)
 }
 
 /*
+ * A log that ends in a later term has every entry that the peer has applied, unless `proceed` gave
+ * those entries up. The peer's list of members is then from a history that the cluster has lost.
+ */
+static bool has_newer_members(const struct node *node, const struct peer_state *peer,
+                              const struct consensus_members *members)
+{
+    const uint64_t term = peer->log.committed.term; /* 0: the peer does not say */
+    return peer->log.members_index > members->index &&
+           (term == 0 || term >= consensus_stored_end(node->consensus).term);
+}
+
+/*
  * Raft sends a node that was removed nothing more, not even that. Two others must say so, or one
  * that nobody contradicts for a while: one peer's word alone ends nobody.
  */
@@ -191,7 +203,7 @@ static void removed_look(struct node *node, uint64_t now_ns)
     uint32_t in = 0;
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
-        if (peer_reachable(peer, now_ns) && peer->log.members_index > members.index) {
+        if (peer_reachable(peer, now_ns) && has_newer_members(node, peer, &members)) {
             in += peer->log.lists;
             out += !peer->log.lists;
         }

@@ -101,6 +101,26 @@ static void a_node_that_was_removed_ends(void **state)
     raft->configuration_committed = (struct raft_configuration){0};
 }
 
+static void a_list_of_members_that_was_lost_ends_no_node(void **state)
+{
+    struct node_rig *rig = *state;
+    struct node *node = &rig->node;
+    struct raft *raft = node->consensus->raft;
+    struct raft_server self = {.id = 1, .role = RAFT_VOTER};
+    raft->id = 1;
+    raft->configuration_committed = (struct raft_configuration){.servers = &self, .n = 1};
+    node->consensus->guard.stored = (struct consensus_end){.term = 8, .index = 20};
+    for (uint64_t term = 7; term <= 8; term++) {
+        for (uint32_t peer = 2; peer <= 3; peer++) {
+            hear(rig, peer, false);
+            node_peer(node, peer)->log.committed = (struct consensus_end){term, 59};
+        }
+        pass(rig, STATUS_PERIOD_MS);
+        assert_int_equal(membership_is_removed(node), term == 8);
+    }
+    raft->configuration_committed = (struct raft_configuration){0};
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
 
 int main(void)
@@ -110,6 +130,7 @@ int main(void)
         TEST(entries_wait_for_a_moment),
         TEST(the_status_tells_of_uncommitted_members),
         TEST(a_node_that_was_removed_ends),
+        TEST(a_list_of_members_that_was_lost_ends_no_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
