@@ -48,7 +48,7 @@ class Fault:
 
 @dataclasses.dataclass
 class ForcedVote:
-    """The operator went on without absent nodes, and gave new members their votes."""
+    """The operator went on without absent nodes, which forced a vote or gave up a node's state."""
     time: float
     absent: set[int]
     kept: bytes  # the logs and ledgers of the other nodes

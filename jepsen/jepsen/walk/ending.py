@@ -98,6 +98,7 @@ class Ending:
                 found = re.search(r"--without (\d+)", problem["text"])
                 if found and not problem.get("over") and problem["node"] in (0, node.number) and \
                         self._may_proceed(problem["code"], int(found[1]), gone):
+                    self.world.has_proceeded = True
                     outcome = await node.command("proceed", "--without", found[1])
                     self.world.note(f"proceed without n{found[1]} on {node}: {outcome}")
                     if outcome[0] == 0:

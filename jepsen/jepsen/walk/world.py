@@ -58,6 +58,7 @@ class World:
         self.disturbed_at: dict[int, float] = {}
         self.faults: list[Fault] = []
         self.forced: list[ForcedVote] = []
+        self.has_proceeded = False
         self.leaders: dict[int, int] = {}  # by term
         self.gone: Machine | None = None
         self.unjoined: list[Machine] = []
@@ -346,7 +347,13 @@ class World:
             if self.copies.pop(node, None) is not None:
                 self.rejoining.add(node)
         elif "the running nodes get their votes" in line:
-            self._vote_forced()
+            self.counts["forced vote"] += 1
+            self._go_on()
+        elif "giving up the state after" in line:
+            if not self.has_proceeded:
+                raise Failure("lost-payment", f"{node}, without a command: {line}")
+            self.counts["state given up"] += 1
+            self._go_on(has_gap=node)
         elif found := re.search(r"going on without node (\d+)", line):
             self.counts["ended wait"] += 1
             absent = {number for number, at in self.disturbed_at.items()
@@ -358,12 +365,13 @@ class World:
                 if fault.dropped and int(found[1]) in absent:
                     fault.abandoned |= absent
 
-    def _vote_forced(self) -> None:
-        self.counts["forced vote"] += 1
+    def _go_on(self, has_gap: Machine | None = None) -> None:
+        """Records what the running nodes have. A log after a gap in the state is of no use."""
         kept = b""
         for node in self.present():
             with node.frozen():
-                kept += files.stored(node.raft, node.ledger)
+                kept += node.ledger.read_bytes() if node is has_gap else \
+                    files.stored(node.raft, node.ledger)
         absent = {node.number for node in self.nodes if self.has(node, "off")}
         self.forced.append(ForcedVote(self.now(), absent, kept))
 
