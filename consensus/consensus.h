@@ -375,6 +375,8 @@ bool consensus_force_voters(struct consensus *consensus, const struct consensus_
 
 /* The content of the file `members`, valid until the loop runs. Empty if it was never written. */
 struct text consensus_members_file(const struct consensus *consensus);
+/* Appends what that file would hold once the log's last change is committed, if one is pending. */
+void consensus_members_pending(const struct consensus *consensus, struct buffer *file);
 
 /* Hands leadership to a peer (0: a connected one). on_role tells the end; gives up after an
  * election timeout. STATUS_NOT_LEADER where this node does not lead, STATUS_AGAIN while an earlier

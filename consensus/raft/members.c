@@ -77,6 +77,21 @@ struct text consensus_members_file(const struct consensus *consensus)
     return (struct text){(const char *)members->bytes, members->size};
 }
 
+void consensus_members_pending(const struct consensus *consensus, struct buffer *file)
+{
+    const struct raft *raft = consensus->raft;
+    struct raft_buffer encoded;
+    if (raft->configuration_uncommitted_index == 0 ||
+        raft_configuration_encode(&raft->configuration, &encoded) != 0) {
+        return;
+    }
+    struct snapshot_meta meta = {0};
+    snapshot_meta_update(&meta, raft->configuration_uncommitted_index,
+                         (struct text){encoded.base, encoded.len});
+    raft_free(encoded.base);
+    write_bytes(file, meta.bytes, meta.size);
+}
+
 void consensus_move(struct consensus *consensus, const struct consensus_peer *peer)
 {
     endpoint_move(&consensus->endpoint, peer);

@@ -171,6 +171,16 @@ bool promote_admits(struct node *node, const struct peer_state *asker)
     return can_rejoin(node, asker) && is_due(node, clock_monotonic_ns(node->clock));
 }
 
+/* The plan counts on the log's newest members, and the file `members` has only committed ones. */
+static void log_restart(struct node *node)
+{
+    struct buffer file;
+    buffer_init(&file, LINK_FRAME_BYTES_MAX);
+    consensus_members_pending(node->consensus, &file);
+    resume_run(node, 0, (struct text){(const char *)file.data, file.size});
+    buffer_deinit(&file);
+}
+
 /* If it does not, takes the next step towards that, which may restart the node. */
 static bool log_reaches_ledgers(struct node *node, uint32_t sender, uint64_t now_ns)
 {
@@ -185,7 +195,7 @@ static bool log_reaches_ledgers(struct node *node, uint32_t sender, uint64_t now
     }
     const uint64_t term = ledger_thread_position(node->ledger_thread).term;
     if (term <= consensus_term(node->consensus)) {
-        resume_run(node, 0, TEXT(""));
+        log_restart(node);
     } else if (consensus_raise_term(node->consensus, sender, term)) {
         node->gossip_at_ns = 0;
     }

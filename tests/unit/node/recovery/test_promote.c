@@ -6,11 +6,15 @@
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 
+#include <string.h>
+
 #define NEW_ID (UINT64_C(7) << 32 | 2)
 
 enum { TERM = 3, OWN = 50 };
 
 static struct consensus_voters forced;
+static struct position ledger;
+static struct snapshot_meta resumed;
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker requires these names */
 void __wrap_consensus_members(const struct consensus *consensus, struct consensus_members *members);
@@ -32,6 +36,28 @@ bool __wrap_consensus_force_voters(struct consensus *consensus,
     assert_true(peer == 2 && seen_term == TERM);
     forced = *voters;
     return true;
+}
+
+void __wrap_resume_run(struct node *node, uint64_t peer_term, struct text members);
+void __wrap_resume_run(struct node *node, uint64_t peer_term, struct text members)
+{
+    (void)node;
+    assert_true(peer_term == 0 && members.size <= sizeof(resumed.bytes));
+    memcpy(resumed.bytes, members.data, members.size);
+    resumed.size = members.size;
+}
+
+struct position __wrap_ledger_thread_position(struct ledger_thread *thread);
+struct position __wrap_ledger_thread_position(struct ledger_thread *thread)
+{
+    (void)thread;
+    return ledger;
+}
+
+uint64_t __wrap_consensus_last_index(const struct consensus *consensus);
+uint64_t __wrap_consensus_last_index(const struct consensus *consensus)
+{
+    return consensus->guard.stored.index;
 }
 /* NOLINTEND(bugprone-reserved-identifier) */
 
@@ -86,6 +112,26 @@ static void the_permission_lapses_when_the_node_returns(void **state)
     assert_true(promote_awaited(&rig->node) == 3 && forced.count == 0);
 }
 
+static void a_log_that_is_replaced_leaves_its_newest_members(void **state)
+{
+    struct node_rig *rig = *state;
+    struct raft *raft = rig->node.consensus->raft;
+    raft_configuration_init(&raft->configuration);
+    assert_int_equal(raft_configuration_add(&raft->configuration, 1, "1", RAFT_VOTER), 0);
+    assert_int_equal(raft_configuration_add(&raft->configuration, 3, "3", RAFT_VOTER), 0);
+    raft->configuration_uncommitted_index = OWN;
+    ledger = (struct position){.index = OWN + 5};
+    rig->node.leader = 0;
+    waiver_grant(&rig->node, 3);
+    wait_beside(rig, 0, 0);
+    assert_true(resumed.size > META_HEADER_BYTES && forced.count == 0);
+    resumed.index = OWN;
+    assert_int_equal(snapshot_meta_count(&resumed), 2);
+    raft_configuration_close(&raft->configuration);
+    raft_configuration_init(&raft->configuration);
+    ledger = (struct position){0};
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
 
 int main(void)
@@ -94,6 +140,7 @@ int main(void)
         TEST(only_the_operator_gives_a_vote_without_a_leader),
         TEST(a_longer_log_or_ledger_is_never_overruled),
         TEST(the_permission_lapses_when_the_node_returns),
+        TEST(a_log_that_is_replaced_leaves_its_newest_members),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
