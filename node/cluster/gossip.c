@@ -484,8 +484,8 @@ static void silent_peers(const struct node *node, uint64_t now_ns, char *text, s
 static void leader_watch(struct node *node, uint64_t now_ns)
 {
     if (node->leader != 0 || node->stop != STOP_NO) {
-        if (node->gossip->leaderless_at_ns >
-            node->gossip->leaderless_since_ns + LEADERLESS_LOG_NS) {
+        if (node->leader != 0 && node->gossip->leaderless_at_ns >
+                                     node->gossip->leaderless_since_ns + LEADERLESS_LOG_NS) {
             log_info(
                 PART, "node %u is the leader, after %llu s without one", node->leader,
                 (unsigned long long)((now_ns - node->gossip->leaderless_since_ns) / 1000000000));
