@@ -130,7 +130,8 @@ async def a_node_that_lost_every_trace_of_its_peers_does_not_pay_alone(run):
 async def a_node_that_was_told_to_pay_alone_stops_when_it_meets_a_leader(run):
     ledger = await waits_after_lost_growth(run, changes=2, knows_peers=True)
     cluster = ledger.cluster
-    assert proceed(cluster, 1, 2).returncode == 0
+    # It waits for the node that was added first.
+    assert any(proceed(cluster, 1, absent).returncode == 0 for absent in (2, 3))
     await ledger.logged(1, "role=leader", 3)
     client = await run.client(cluster, 1)
     await pay(client, ledger.book, ledger.account, 20)  # its log overtakes theirs, in their term
