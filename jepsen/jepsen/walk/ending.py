@@ -98,12 +98,12 @@ class Ending:
                 found = re.search(r"--without (\d+)", problem["text"])
                 if found and not problem.get("over") and problem["node"] in (0, node.number) and \
                         self._may_proceed(problem["code"], int(found[1]), gone):
-                    self.world.has_proceeded = True
+                    self.world.counts["proceed"] += 1  # a node may act before the command exits
                     outcome = await node.command("proceed", "--without", found[1])
                     self.world.note(f"proceed without n{found[1]} on {node}: {outcome}")
                     if outcome[0] == 0:
-                        self.world.counts["proceed"] += 1
                         return True
+                    self.world.counts["proceed"] -= 1
         return False
 
     async def _require_named_waits(self, statuses: dict[Machine, Json]) -> None:

@@ -58,7 +58,6 @@ class World:
         self.disturbed_at: dict[int, float] = {}
         self.faults: list[Fault] = []
         self.forced: list[ForcedVote] = []
-        self.has_proceeded = False
         self.leaders: dict[int, int] = {}  # by term
         self.gone: Machine | None = None
         self.unjoined: list[Machine] = []
@@ -350,7 +349,7 @@ class World:
             self.counts["forced vote"] += 1
             self._go_on()
         elif "giving up the state after" in line:
-            if not self.has_proceeded:
+            if not self.counts["proceed"]:
                 raise Failure("lost-payment", f"{node}, without a command: {line}")
             self.counts["state given up"] += 1
             self._go_on(has_gap=node)
