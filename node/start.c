@@ -174,7 +174,7 @@ static bool leader_seek(struct node *node, const struct rejoin_ask *ask)
 static enum exit_status rejoin_await(struct start *start)
 {
     struct node *node = start->node;
-    if (node->peers_count == 0) {
+    if (node->config->nodes_count == 1) {
         log_error(
             PART,
             "cannot rejoin: the cluster has no other node. If it has grown, add the others to "
@@ -326,8 +326,9 @@ static enum exit_status state_fetch(struct start *start)
         log_error(PART, "the marker file needs-state is corrupt: %s", status_text(start->need));
         return EXIT_DATA;
     }
-    const enum status status =
-        copy_fetch(start->node, start->options, &start->wanted, start->is_offered);
+    struct consensus_options options = *start->options;
+    options.peers_count = start->node->peers_count + 1; /* with those that an offer has added */
+    const enum status status = copy_fetch(start->node, &options, &start->wanted, start->is_offered);
     return status == STATUS_OK || status == STATUS_CLOSED || start->is_offered ? EXIT_DONE
                                                                                : EXIT_DISK;
 }

@@ -5,6 +5,7 @@
 #include "node/datadir/datadir.h"
 
 #include "base/check.h"
+#include "base/net/address.h"
 #include "node/datadir/change_marker.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/note.h"
@@ -475,14 +476,50 @@ struct consensus_end datadir_log_cut_peek(const char *path)
     return end;
 }
 
-enum status datadir_offered_write(struct datadir *dir, const struct consensus_end *end)
+enum status datadir_offered_write(struct datadir *dir, const struct datadir_offer *offer)
 {
-    return end_write(dir, &note_offered, end);
+    struct buffer bytes;
+    buffer_init(&bytes, NOTE_BYTES_MAX);
+    write_u64(&bytes, offer->end.term);
+    write_u64(&bytes, offer->end.index);
+    for (uint32_t i = 0; i < offer->unlisted_count; i++) {
+        char address[ADDRESS_TEXT_BYTES];
+        address_format(offer->unlisted[i].host, offer->unlisted[i].port, address);
+        write_u32(&bytes, offer->unlisted[i].id);
+        write_text(&bytes, text_of(address));
+    }
+    const enum status status = bytes.failed
+                                   ? STATUS_NO_MEMORY
+                                   : note_write(dir->fd, &note_offered, bytes.data, bytes.size);
+    buffer_deinit(&bytes);
+    return status;
 }
 
-enum status datadir_offered_take(struct datadir *dir, struct consensus_end *end)
+static bool offer_parse(struct reader from, struct datadir_offer *offer)
 {
-    const enum status status = end_read(dir->fd, &note_offered, end);
+    *offer = (struct datadir_offer){0};
+    offer->end.term = read_u64(&from);
+    offer->end.index = read_u64(&from);
+    while (!from.failed && reader_left(&from) > 0 && offer->unlisted_count < NODES_MAX) {
+        struct consensus_peer *peer = &offer->unlisted[offer->unlisted_count++];
+        peer->id = read_u32(&from);
+        const struct text address = read_text(&from, ADDRESS_TEXT_BYTES);
+        if (from.failed || peer->id == 0 || !address_parse(address, peer->host, &peer->port)) {
+            return false;
+        }
+    }
+    return !from.failed && reader_left(&from) == 0;
+}
+
+enum status datadir_offered_take(struct datadir *dir, struct datadir_offer *offer)
+{
+    struct buffer bytes;
+    buffer_init(&bytes, NOTE_BYTES_MAX);
+    enum status status = note_read(dir->fd, &note_offered, &bytes);
+    if (status == STATUS_OK && !offer_parse(reader_of(bytes.data, bytes.size), offer)) {
+        status = STATUS_CORRUPT;
+    }
+    buffer_deinit(&bytes);
     if (status == STATUS_NOT_FOUND) {
         return status;
     }

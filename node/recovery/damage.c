@@ -139,9 +139,19 @@ void damage_check(struct node *node, bool is_offered, uint64_t opening_ms)
 
 void damage_fetch_offered(struct node *node, const struct consensus_end *end)
 {
+    struct datadir_offer offer = {.end = *end};
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        struct consensus_peer *place = &offer.unlisted[offer.unlisted_count];
+        place->id = peer->id;
+        offer.unlisted_count +=
+            config_node(node->config, peer->id) == NULL &&
+            peer_is_heard(peer, clock_monotonic_ns(node->clock)) &&
+            address_parse(text_of(peer->peer_address), place->host, &place->port);
+    }
     node_give_up(node);
     damage_log_note(node);
-    if (datadir_offered_write(node->dir, end) != STATUS_OK) {
+    if (datadir_offered_write(node->dir, &offer) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "cannot write the marker file `offered`: check the disk");
     }
     node_restart(node);

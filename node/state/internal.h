@@ -191,6 +191,8 @@ uint32_t node_voters(const struct node *node);
 /* The longest round trip to a peer, at most PEER_TRIP_MS_MAX. 0: all are short or unknown. */
 uint32_t node_trip_ms(const struct node *node);
 /* Heard of within PEER_SILENT_MS. */
+bool peer_is_heard(const struct peer_state *peer, uint64_t now_ns);
+/* The same, and this node's link to it is up. */
 bool peer_reachable(const struct peer_state *peer, uint64_t now_ns);
 /* Does this node or a reachable voter follow a leader? */
 bool node_leader_is_known(const struct node *node, uint64_t now_ns);

@@ -37,10 +37,15 @@ uint32_t node_trip_ms(const struct node *node)
     return trip_ms;
 }
 
+bool peer_is_heard(const struct peer_state *peer, uint64_t now_ns)
+{
+    return peer->heard_at_ns != 0 &&
+           now_ns - peer->heard_at_ns < (uint64_t)PEER_SILENT_MS * 1000000;
+}
+
 bool peer_reachable(const struct peer_state *peer, uint64_t now_ns)
 {
-    return peer->link_up && peer->heard_at_ns != 0 &&
-           now_ns - peer->heard_at_ns < (uint64_t)PEER_SILENT_MS * 1000000;
+    return peer->link_up && peer_is_heard(peer, now_ns);
 }
 
 bool node_leader_is_known(const struct node *node, uint64_t now_ns)
@@ -64,8 +69,8 @@ void membership_learn(struct node *node)
     node->votes = members.count == 0 && own_id == consensus_number(own_id);
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_log *log = &node->peers[i].log;
-        const bool joins =
-            log->raft_id != consensus_number(log->raft_id) && log->present.index == 0;
+        const bool joins = log->raft_id != consensus_number(log->raft_id) &&
+                           log->present.index == 0 && !log->begun;
         node->peers[i].is_guest = members.count > 0 || joins;
     }
     for (uint32_t i = 0; i < members.count; i++) {

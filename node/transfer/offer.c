@@ -75,10 +75,21 @@ bool offer_look(void *data, uint32_t id, const struct consensus_end *end)
     damage_fetch_offered(node, end);
 }
 
+/* The state may be only on nodes that cluster.conf does not list yet, or lists no more. */
+static void unlisted_meet(struct node *node, const struct datadir_offer *offer)
+{
+    for (uint32_t i = 0; i < offer->unlisted_count; i++) {
+        const uint32_t id = offer->unlisted[i].id;
+        if (id != node->id && node_peer(node, id) == NULL && node_meet(node, id) != NULL) {
+            node->addresses[node->peers_count] = offer->unlisted[i];
+        }
+    }
+}
+
 enum status offer_or_need(struct node *node, struct consensus_manifest *manifest, bool *offered)
 {
-    struct consensus_end end = {0};
-    const enum status taken = datadir_offered_take(node->dir, &end);
+    struct datadir_offer offer = {0};
+    const enum status taken = datadir_offered_take(node->dir, &offer);
     if (taken == STATUS_IO) {
         fail_stop(EXIT_DISK, PART, "cannot remove the marker file offered");
     }
@@ -86,7 +97,8 @@ enum status offer_or_need(struct node *node, struct consensus_manifest *manifest
     /* A damaged offer is none: the leader repeats it. */
     *offered = status == STATUS_NOT_FOUND && taken == STATUS_OK;
     if (*offered) {
-        *manifest = (struct consensus_manifest){.index = end.index, .term = end.term};
+        *manifest = (struct consensus_manifest){.index = offer.end.index, .term = offer.end.term};
+        unlisted_meet(node, &offer);
     }
     return *offered ? STATUS_OK : status;
 }

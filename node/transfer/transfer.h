@@ -96,7 +96,7 @@ bool offer_look(void *data, uint32_t peer, const struct consensus_end *end);
 /*
  * At a start: which state must be fetched first? STATUS_NOT_FOUND: none; STATUS_CORRUPT: the note
  * needs-state is damaged. `offered`: only a leader said that there is one, and the next start knows
- * nothing of it.
+ * nothing of it. An offer may add peers, whose places then follow the others in node->addresses.
  */
 enum status MUST_CHECK offer_or_need(struct node *node, struct consensus_manifest *manifest,
                                      bool *offered);

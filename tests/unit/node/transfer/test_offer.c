@@ -134,12 +134,28 @@ static void an_offered_state_is_fetched_once(void **state)
     assert_false(offered);
 }
 
+static void an_offer_keeps_the_addresses_of_unlisted_peers(void **state)
+{
+    struct node *node = &((struct node_rig *)*state)->node;
+    const struct datadir_offer offer = {.end = OFFER,
+                                        .unlisted = {{.id = 2, .host = "listed-since", .port = 1},
+                                                     {.id = 9, .host = "::1", .port = 7109},
+                                                     {.id = node->id, .host = "itself", .port = 1}},
+                                        .unlisted_count = 3};
+    check_ok(datadir_offered_write(node->dir, &offer));
+    bool offered = false;
+    check_ok(offer_or_need(node, &(struct consensus_manifest){0}, &offered));
+    assert_true(offered && node->peers_count == 3 && node->peers[2].id == 9);
+    assert_true(node->addresses[3].id == 9 && node->addresses[3].port == 7109);
+    assert_string_equal(node->addresses[3].host, "::1");
+}
+
 /* A ledger that was given up is not gone on with, whatever was offered. */
 static void a_needed_state_comes_first(void **state)
 {
     struct node *node = &((struct node_rig *)*state)->node;
     const struct consensus_manifest needed = {.index = 7};
-    check_ok(datadir_offered_write(node->dir, &OFFER));
+    check_ok(datadir_offered_write(node->dir, &(struct datadir_offer){.end = OFFER}));
     check_ok(datadir_needs_state_write(node->dir, &needed));
     struct consensus_manifest manifest = {0};
     bool offered = true;
@@ -162,6 +178,7 @@ int main(void)
         TEST(who_still_moves_needs_no_state),
         TEST(who_gave_a_wrong_state_rests),
         TEST(an_offered_state_is_fetched_once),
+        TEST(an_offer_keeps_the_addresses_of_unlisted_peers),
         TEST(a_needed_state_comes_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
