@@ -40,18 +40,25 @@ static bool is_absent(const struct peer_state *peer, uint64_t now_ns)
     return !peer->is_guest && !peer_reachable(peer, now_ns);
 }
 
-/* The absent voter whose digest this node needs, or 0. */
+/* The absent voter whose digest this node needs, or else one whose old disk had it, or 0. */
 static uint32_t deciding_find(const struct node *node, uint64_t now_ns)
 {
     const struct unserved unserved = copy_unserved(node);
     const bool needs = unserved.peer != 0 || diverge_status(node).is_tied;
+    const bool blocks_election = unserved.peer != 0 && consensus_last_index(node->consensus) == 0 &&
+                                 !node_leader_is_known(node, now_ns);
+    uint32_t replaced = 0;
     for (uint32_t i = 0; needs && i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
-        if (is_absent(peer, now_ns) && peer->id != unserved.peer) {
+        if (peer->id == unserved.peer) {
+            continue;
+        }
+        if (is_absent(peer, now_ns)) {
             return peer->id;
         }
+        replaced = replaced == 0 && peer->log.stands_aside ? peer->id : replaced;
     }
-    return 0;
+    return blocks_election ? replaced : 0;
 }
 
 static void agreement_wait_end(struct node *node, enum wait_kind kind, uint32_t deciding)

@@ -179,8 +179,7 @@ static int64_t vote_withheld(const struct seen *seen, const struct cluster_node 
 
 static int64_t no_agreement(const struct seen *seen, const struct cluster_node *node, char *text)
 {
-    (void)seen;
-    return problems_agreement_wait(node, text) ? 1 : 0;
+    return problems_agreement_wait(seen->status, node, text) ? 1 : 0;
 }
 
 static int64_t link_faulty(const struct seen *seen, const struct cluster_node *node, char *text)

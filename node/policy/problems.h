@@ -99,7 +99,8 @@ bool problems_differ_show(struct cluster_status *status);
  * If so, `text` says for which node, and how to go on. */
 bool problems_vote_wait(const struct cluster_status *status, const struct cluster_node *node,
                         char text[PROBLEM_TEXT_BYTES]);
-bool problems_agreement_wait(const struct cluster_node *node, char text[PROBLEM_TEXT_BYTES]);
+bool problems_agreement_wait(const struct cluster_status *status, const struct cluster_node *node,
+                             char text[PROBLEM_TEXT_BYTES]);
 /* Makes such a wait the summary, if payments have stopped. */
 void problems_wait_show(struct cluster_status *status);
 

@@ -74,14 +74,18 @@ bool problems_vote_wait(const struct cluster_status *status, const struct cluste
                     node->id, absent, absent, remedy, node->id) > 0;
 }
 
-bool problems_agreement_wait(const struct cluster_node *node, char text[PROBLEM_TEXT_BYTES])
+bool problems_agreement_wait(const struct cluster_status *status, const struct cluster_node *node,
+                             char text[PROBLEM_TEXT_BYTES])
 {
     const uint32_t absent = gauge_of(node, METRIC_DECIDING_NODE);
     if (absent != 0) {
+        const struct cluster_node *awaited = problems_node(status, absent);
+        const bool is_replaced = awaited != NULL && awaited->reachable && !awaited->votes;
         return snprintf(text, PROBLEM_TEXT_BYTES,
-                        "node %u has results that no quorum confirms: start node %u, or run "
+                        "node %u has results that no quorum confirms: start node %u%s, or run "
                         "`payledgerd proceed --without %u` on node %u",
-                        node->id, absent, absent, node->id) > 0;
+                        node->id, absent, is_replaced ? " with its old disk" : "", absent,
+                        node->id) > 0;
     }
     return gauge_of(node, METRIC_SNAPSHOT_WAIT) >= AGREED_LATE_S &&
            snprintf(text, PROBLEM_TEXT_BYTES,
@@ -99,13 +103,19 @@ static bool vote_wait_blocks(const struct cluster_status *status, const struct c
 
 void problems_wait_show(struct cluster_status *status)
 {
+    bool has_command = false;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        has_command = has_command || gauge_of(&status->nodes[i], METRIC_AWAITED_NODE) != 0;
+    }
     for (uint32_t i = 0; i < status->nodes_count && !status->payments_accepted; i++) {
         const struct cluster_node *node = &status->nodes[i];
         char text[PROBLEM_TEXT_BYTES];
-        const bool lacks_vote =
-            vote_wait_blocks(status, node) && problems_vote_wait(status, node, text);
-        if (lacks_vote ||
-            (gauge_of(node, METRIC_DECIDING_NODE) != 0 && problems_agreement_wait(node, text))) {
+        /* A node that only sees a copy must not hide another node's command. */
+        const bool lacks_vote = (awaited_by(node) != 0 || !has_command) &&
+                                vote_wait_blocks(status, node) &&
+                                problems_vote_wait(status, node, text);
+        if (lacks_vote || (gauge_of(node, METRIC_DECIDING_NODE) != 0 &&
+                           problems_agreement_wait(status, node, text))) {
             (void)snprintf(status->summary, sizeof(status->summary),
                            "Payments have stopped. N%s.%s", text + 1,
                            lacks_vote ? " Before you go on without a node, stop every node that is "

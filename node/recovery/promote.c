@@ -38,23 +38,34 @@ static struct consensus_end end_of(const struct node *node)
                : consensus_stored_end(node->consensus);
 }
 
-/* A ledger that is ahead of this log would pass over the entries that follow it. */
 static bool can_rejoin(const struct node *node, const struct peer_state *peer)
 {
     const struct rejoin_ask *ask = rejoin_ask_of(node, peer);
     return ask != NULL && (ask->flags & (ASKER_IS_FAULTY | ASKER_IS_COPY)) != 0 &&
-           (ask->flags & ASKER_CAN_RESUME) == 0 && ask->index <= end_of(node).index;
+           (ask->flags & ASKER_CAN_RESUME) == 0;
+}
+
+/* A quarantined node sends no state, so one whose ledger is ahead must first rejoin or resume. */
+static bool awaits_ledger(const struct node *node)
+{
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if ((can_rejoin(node, peer) || resume_is_allowed(node, peer)) &&
+            peer->log.ask.index > end_of(node).index) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* A node that has just rejoined has no log. Returns the index of such a node's ledger, if that is
- * ahead of this log, or else 0. */
+ * ahead of this log and would so pass over the entries that follow it, or else 0. */
 static uint64_t ledger_to_fetch(const struct node *node, uint64_t now_ns)
 {
     uint64_t index = 0;
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
-        if (peer_reachable(peer, now_ns) && peer->log.end.index == 0 &&
-            peer->status.index > index) {
+        if (peer_is_heard(peer, now_ns) && peer->log.end.index == 0 && peer->status.index > index) {
             index = peer->status.index;
         }
     }
@@ -129,7 +140,9 @@ static struct members_forced plan_make(const struct node *node, uint64_t now_ns)
     struct consensus_members members;
     consensus_members(node->consensus, &members);
     struct members_forced plan = members_force(&members, &view);
-    plan.is_lossless = plan.is_lossless && ledger_to_fetch(node, now_ns) == 0;
+    const bool awaits = awaits_ledger(node);
+    plan.awaits_rejoin = plan.awaits_rejoin || awaits;
+    plan.is_lossless = plan.is_lossless && !awaits && ledger_to_fetch(node, now_ns) == 0;
     return plan;
 }
 

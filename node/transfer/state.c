@@ -27,7 +27,8 @@ struct unserved copy_unserved(const struct node *node)
 {
     const struct unserved *last = &node->transfer->unserved;
     const bool stands = last->index > agreed_index(node) &&
-                        clock_monotonic_ms(node->clock) < last->at_ms + COPY_OFFER_MS;
+                        (clock_monotonic_ms(node->clock) < last->at_ms + COPY_OFFER_MS ||
+                         consensus_last_index(node->consensus) == 0);
     return stands ? *last : (struct unserved){0};
 }
 

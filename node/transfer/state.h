@@ -38,7 +38,8 @@ struct transfer_state {
     struct transfer_peer peers[NODES_MAX]; /* in the order of node->peers */
 };
 
-/* {0} unless the peer still asks: it gives up after COPY_OFFER_MS, until the next offer. */
+/* {0} once the peer has given up, after COPY_OFFER_MS. On a node without a log it stands, because
+ * the peer asks only once for each command of the operator. */
 struct unserved copy_unserved(const struct node *node);
 
 /* `id` must be one of node->peers. */

@@ -1,4 +1,4 @@
-"""Node 1 has every payment and is absent. No running node has both a ledger and a log for it."""
+"""Node 1 has every payment and is absent. A running node that is needed lacks a ledger or a log."""
 import pathlib
 import shutil
 
@@ -8,7 +8,7 @@ from cluster import wait_until
 from harness import case
 from health import all_spare
 from lmdb_pages import committed, ledger_path
-from membership import add_nodes, join, shrink, votes
+from membership import add_nodes, join, shrink, taken_in, votes
 from raft_files import Ledger, batches, flip, open_segment, overwrite, raft_dir
 from rollback import pay
 from waits import proceed, proceed_until_paying, reported_wait
@@ -27,12 +27,16 @@ async def compacted(cluster, number):
     await wait_until(f"node {number} to compact its log", 20, replaced)
 
 
-async def node_3_rejoins(ledger):
-    """It has no log until the leader adds it, some seconds later."""
-    folder = ledger.cluster.data_dir(3)
+def node_3_starts_as_a_copy(cluster):
+    folder = cluster.data_dir(3)
     shutil.move(folder, folder + ".original")
     shutil.copytree(folder + ".original", folder)
-    ledger.cluster.start(3)
+    cluster.start(3)
+
+
+async def node_3_rejoins(ledger):
+    """It has no log until the leader adds it, some seconds later."""
+    node_3_starts_as_a_copy(ledger.cluster)
     await ledger.logged(3, "rejoins as a new member")
 
 
@@ -253,5 +257,97 @@ async def a_ledger_that_is_ahead_of_its_log_goes_on_beside_a_new_disk(run):
     await ledger.logged(2, "serves clients", 3)
     join(cluster, 3)
     await proceed_until_paying(cluster, 2, 1)
+    await ledger.pay()
+    assert await posted(await run.client(cluster, 2), ledger.account) == ledger.paid
+
+
+async def only_a_quarantined_node_has_the_last_payments(ledger, are_agreed):
+    cluster = ledger.cluster
+    await cluster.lead(1)
+    await ledger.stop(2, 3)
+    marker = pathlib.Path(cluster.data_dir(3), "agreed")
+    before = marker.read_bytes()
+    cluster.start(3)
+    await ledger.pay(5)
+    await cluster.wait_equal()
+    await ledger.stop(3)
+    cluster.kill(1)
+    if not are_agreed:
+        marker.write_bytes(before)
+    node_3_starts_as_a_copy(cluster)
+    cluster.start(2)
+    assert await reported_wait(cluster, 2, "vote_withheld", 1) == 2
+    assert "rejoins as a new member" not in cluster.log_text(3)
+
+
+async def all_payments_are_kept(ledger, absent=1):
+    cluster = ledger.cluster
+    await proceed_until_paying(cluster, 3, absent)
+    await ledger.pay()
+    assert await posted(await ledger.run.client(cluster, 2), ledger.account) == ledger.paid
+    cluster.start(1)
+    await all_spare(cluster, 60)
+    await cluster.wait_equal()
+
+
+@case(150, slow=True)
+async def a_lagging_log_takes_the_ledger_of_a_quarantined_node(run):
+    ledger = await Ledger.start(run, 1)
+    await only_a_quarantined_node_has_the_last_payments(ledger, are_agreed=True)
+    assert proceed(ledger.cluster, 2, 1).returncode == 0
+    await all_payments_are_kept(ledger)
+
+
+@case(200, slow=True)
+async def a_ledger_that_no_quorum_confirms_waits_for_its_command(run):
+    ledger = await Ledger.start(run, 1)
+    cluster = ledger.cluster
+    await ledger.stop(1)
+    join(cluster, 1)  # a node without a log must still know it as a voter
+    await taken_in(cluster, 1)
+    await ledger.pay()
+    await cluster.wait_equal()
+    await only_a_quarantined_node_has_the_last_payments(ledger, are_agreed=False)
+    assert proceed(cluster, 2, 1).returncode == 0
+    await ledger.logged(2, "no node has the offered state", seconds=60)
+    waited = "no leader for 10 s"
+    await ledger.logged(2, waited, cluster.log_text(2).count(waited) + 1)
+    assert proceed(cluster, 3, 1).returncode == 0
+    await all_payments_are_kept(ledger)
+
+
+@case(200, slow=True)
+async def such_a_ledger_has_a_command_beside_a_new_disk_too(run):
+    ledger = await Ledger.start(run, 1)
+    cluster = ledger.cluster
+    await only_a_quarantined_node_has_the_last_payments(ledger, are_agreed=False)
+    join(cluster, 1)
+    await ledger.logged(1, "has no quorum")
+    assert proceed(cluster, await reported_wait(cluster, 2, "vote_withheld", 1), 1).returncode == 0
+    await ledger.logged(3, "start node 1 with its old disk", seconds=60)
+    await all_payments_are_kept(ledger, absent="[13]")
+
+
+@case(150, slow=True)
+async def a_lagging_node_fetches_from_nodes_that_its_configuration_lacks(run):
+    ledger = await Ledger.start(run, 1, raft=SHORT_LOG)
+    cluster = ledger.cluster
+    await cluster.lead(1)
+    outdated = cluster.write_config(path=cluster.config + ".outdated")
+    add_nodes(cluster, 4, 5)
+    for number in (4, 5):
+        join(cluster, number)
+    cluster.tool("cluster", "add", "4", "5", "--node",
+                 f"127.0.0.1:{cluster.nodes[1].client_port}", timeout_s=60)
+    await ledger.pay()
+    await cluster.wait_equal()
+    await ledger.stop(2)
+    await ledger.pay(5)
+    await cluster.wait_equal()
+    for number in (4, 5):
+        await compacted(cluster, number)
+    await ledger.stop(3, 1)
+    cluster.start(2, config=outdated)
+    await ledger.logged(2, "the transferred ledger is intact", seconds=40)
     await ledger.pay()
     assert await posted(await run.client(cluster, 2), ledger.account) == ledger.paid
