@@ -358,6 +358,7 @@ class PowerCut(Fault):
 class DiskFull(Fault):
     name = "disk-full"
     STEP = bytes(4096)
+    FILLING_S = 10
     ENDING_S = 2
 
     async def start(self):
@@ -372,7 +373,9 @@ class DiskFull(Fault):
                 await asyncio.to_thread(os.posix_fallocate, fd, 0,
                                         max(0, node.disk.free_bytes() - (1 << 20)))
         self.task = asyncio.ensure_future(self._fill())
-        await asyncio.sleep(0.3)
+        deadline = time.monotonic() + self.FILLING_S
+        while not self.refused and time.monotonic() < deadline:
+            await asyncio.sleep(0.01)
         return {"effective": self.refused > 0, "proof": self._proof()}
 
     def _proof(self):
