@@ -22,8 +22,10 @@ class Load(Base):
     def fresh_payment(self):
         debit, credit = self.rng.sample(range(ACCOUNTS), 2)
         params = self.payment(f"acct:{debit}", f"acct:{credit}", self.rng.randint(1, 500))
-        self.sent.append(params)
-        del self.sent[:-REMEMBERED]
+        if len(self.sent) < REMEMBERED:
+            self.sent.append(params)
+        else:  # ids from before an outage must outlast the many that are sent during it
+            self.sent[self.rng.randrange(REMEMBERED)] = params
         return params
 
     def altered(self, params):
