@@ -177,7 +177,8 @@ async def followers_with_a_small_map_do_not_fill_up(run):
         while code != "storage_full":
             reply = await pay_heavily(client, book, account)
             code = reply["error"]["data"]["code"] if "error" in reply else None
-            assert code in (None, "overloaded", "storage_full"), reply
+            handovers = ("unknown", "leadership_lost", "no_leader")  # of a leader that lacks CPU
+            assert code in (None, "overloaded", "storage_full", *handovers), reply
             await asyncio.sleep(0.05 if code else 0)
     await asyncio.gather(*[flood() for _ in range(4)])
     await check_only_reads_work(run, cluster, book, account, ["is low on storage (raise map_mb"])
