@@ -10,7 +10,7 @@ import shutil
 import subprocess
 
 from backups import Backup, prepared
-from client import payment
+from client import legs_payment, payment
 from command_line import pay_tool
 from dev_node import CREATE, JANUARY, december, follow, temporary
 from exit_statuses import DATA_STATUS
@@ -185,6 +185,20 @@ async def a_capture_comes_back_although_a_chargeback_took_its_funds(run):
         await node.recover()
         shop = await node.call("account.get", {"id": "shop"})
         assert (shop["posted"], shop["overdraft"]) == ("-70", "0"), shop
+
+
+@case(60)
+async def a_late_forced_capture_overdraws_its_payer_with_several_legs(run):
+    async with december(run) as node:
+        hold = legs_payment(*({"debit": "ann", "credit": name, "amount": "10"}
+                              for name in ("shop", "bank")), hold_seconds=600)
+        await node.pay(hold, payment("ann", "bank", 900))
+        await node.clock("2100-12-31T13:00:00Z")
+        await node.pay(follow("capture", hold, amounts=["50", "200"], force=True))
+        await node.lose(JANUARY)
+        await node.recover()
+        ann = await node.call("account.get", {"id": "ann"})
+        assert (ann["posted"], ann["overdraft"]) == ("-150", "0"), ann
 
 
 @case(60)

@@ -321,6 +321,22 @@ static void account_lift(struct passage *passage, struct text id, bool is_credit
     }
 }
 
+/* What the account needs beyond the held amount of this entry. That amount includes the later legs,
+ * except in a forced capture, whose hold may have ended or been smaller. */
+static u128 reserved_beyond(const struct decision *decision, const struct payment *posted,
+                            const struct payment *reserved, uint32_t first, bool debit_normal)
+{
+    u128 sum = 0;
+    for (uint32_t side = first; side < (posted->force ? decision->sides_count : first + 1);
+         side++) {
+        const bool pays = (side % 2 == 1) == debit_normal;
+        if (pays && decision->sides[side].account == decision->sides[first].account) {
+            sum += reserved->legs[side / 2].amount;
+        }
+    }
+    return sum;
+}
+
 /* The first entry of each account shows what the account had before the payment. */
 void obstacles_reserved(struct obstacles *obstacles, const struct decision *decision,
                         const struct payment *posted, const struct payment *reserved)
@@ -341,7 +357,8 @@ void obstacles_reserved(struct obstacles *obstacles, const struct decision *deci
         }
         const bool pays = (side % 2 == 1) == terms->debit_normal;
         const i128 moved = (i128)posted->legs[side / 2].amount;
-        const i128 held = (i128)(entry->held_after + (pays ? reserved->legs[side / 2].amount : 0));
+        const i128 held = (i128)(entry->held_after + reserved_beyond(decision, posted, reserved,
+                                                                     side, terms->debit_normal));
         const i128 lack = held - (entry->balance_after + (pays ? moved : -moved));
         if (lack > 0 && (u128)lack > terms->overdraft_old) {
             terms->overdraft_old = (u128)lack < AMOUNT_LIMIT ? (u128)lack : UNLIMITED;
