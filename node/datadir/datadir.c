@@ -5,10 +5,10 @@
 #include "node/datadir/datadir.h"
 
 #include "base/check.h"
-#include "base/net/address.h"
 #include "node/datadir/change_marker.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/note.h"
+#include "node/datadir/offer_marker.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -26,7 +26,6 @@ static const struct note_kind note_copy_index = {
     .name = "copy-index", .magic = "paylCOPY", .version = 1};
 static const struct note_kind note_log_index = {
     .name = "log-index", .magic = "paylLOGI", .version = 1};
-static const struct note_kind note_offered = {.name = "offered", .magic = "paylOFFR", .version = 1};
 static const struct note_kind note_log_cut = {.name = "log-cut", .magic = "paylLCUT", .version = 1};
 
 enum { NEEDS_STATE_BYTES = 8 + 8 + 8 + DIGEST_BYTES };
@@ -474,57 +473,6 @@ struct consensus_end datadir_log_cut_peek(const char *path)
         (void)close(fd);
     }
     return end;
-}
-
-enum status datadir_offered_write(struct datadir *dir, const struct datadir_offer *offer)
-{
-    struct buffer bytes;
-    buffer_init(&bytes, NOTE_BYTES_MAX);
-    write_u64(&bytes, offer->end.term);
-    write_u64(&bytes, offer->end.index);
-    for (uint32_t i = 0; i < offer->unlisted_count; i++) {
-        char address[ADDRESS_TEXT_BYTES];
-        address_format(offer->unlisted[i].host, offer->unlisted[i].port, address);
-        write_u32(&bytes, offer->unlisted[i].id);
-        write_text(&bytes, text_of(address));
-    }
-    const enum status status = bytes.failed
-                                   ? STATUS_NO_MEMORY
-                                   : note_write(dir->fd, &note_offered, bytes.data, bytes.size);
-    buffer_deinit(&bytes);
-    return status;
-}
-
-static bool offer_parse(struct reader from, struct datadir_offer *offer)
-{
-    *offer = (struct datadir_offer){0};
-    offer->end.term = read_u64(&from);
-    offer->end.index = read_u64(&from);
-    while (!from.failed && reader_left(&from) > 0 && offer->unlisted_count < NODES_MAX) {
-        struct consensus_peer *peer = &offer->unlisted[offer->unlisted_count++];
-        peer->id = read_u32(&from);
-        const struct text address = read_text(&from, ADDRESS_TEXT_BYTES);
-        if (from.failed || peer->id == 0 || !address_parse(address, peer->host, &peer->port)) {
-            return false;
-        }
-    }
-    return !from.failed && reader_left(&from) == 0;
-}
-
-enum status datadir_offered_take(struct datadir *dir, struct datadir_offer *offer)
-{
-    struct buffer bytes;
-    buffer_init(&bytes, NOTE_BYTES_MAX);
-    enum status status = note_read(dir->fd, &note_offered, &bytes);
-    if (status == STATUS_OK && !offer_parse(reader_of(bytes.data, bytes.size), offer)) {
-        status = STATUS_CORRUPT;
-    }
-    buffer_deinit(&bytes);
-    if (status == STATUS_NOT_FOUND) {
-        return status;
-    }
-    const enum status removed = note_remove(dir->fd, &note_offered);
-    return status == STATUS_OK ? removed : status;
 }
 
 bool datadir_is_marked(const struct datadir *dir)

@@ -149,18 +149,6 @@ enum status MUST_CHECK datadir_needs_state_read(const struct datadir *dir,
 /* Durably gone afterwards; no note is fine. */
 enum status MUST_CHECK datadir_needs_state_clear(struct datadir *dir);
 
-struct datadir_offer {
-    struct consensus_end end;
-    struct consensus_peer unlisted[NODES_MAX]; /* the running peers that cluster.conf lacks */
-    uint32_t unlisted_count;
-};
-
-/* The note that a peer has the state at this entry. Taken: it is gone afterwards, also where it was
- * damaged (STATUS_CORRUPT). STATUS_NOT_FOUND: no note. */
-enum status MUST_CHECK datadir_offered_write(struct datadir *dir,
-                                             const struct datadir_offer *offer);
-enum status MUST_CHECK datadir_offered_take(struct datadir *dir, struct datadir_offer *offer);
-
 /*
  * Up to this raft index the ledger may be ahead of the own log: this node never acknowledged those
  * entries. 0 where nothing was ever copied.

@@ -11,6 +11,7 @@
 #include "base/system/log.h"
 #include "ledger/scrub/scrub.h"
 #include "node/datadir/fault.h"
+#include "node/datadir/offer_marker.h"
 
 #include <unistd.h>
 
@@ -139,7 +140,7 @@ void damage_check(struct node *node, bool is_offered, uint64_t opening_ms)
 
 void damage_fetch_offered(struct node *node, const struct consensus_end *end)
 {
-    struct datadir_offer offer = {.end = *end};
+    struct offer_marker offer = {.end = *end};
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
         struct consensus_peer *place = &offer.unlisted[offer.unlisted_count];
@@ -151,7 +152,7 @@ void damage_fetch_offered(struct node *node, const struct consensus_end *end)
     }
     node_give_up(node);
     damage_log_note(node);
-    if (datadir_offered_write(node->dir, &offer) != STATUS_OK) {
+    if (offer_marker_write(datadir_fd(node->dir), &offer) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "cannot write the marker file `offered`: check the disk");
     }
     node_restart(node);

@@ -10,6 +10,7 @@
 #include "node/transfer/transfer.h"
 
 #include "base/system/log.h"
+#include "node/datadir/offer_marker.h"
 
 static const char *const PART = "offer";
 
@@ -76,7 +77,7 @@ bool offer_look(void *data, uint32_t id, const struct consensus_end *end)
 }
 
 /* The state may be only on nodes that cluster.conf does not list yet, or lists no more. */
-static void unlisted_meet(struct node *node, const struct datadir_offer *offer)
+static void unlisted_meet(struct node *node, const struct offer_marker *offer)
 {
     for (uint32_t i = 0; i < offer->unlisted_count; i++) {
         const uint32_t id = offer->unlisted[i].id;
@@ -88,8 +89,8 @@ static void unlisted_meet(struct node *node, const struct datadir_offer *offer)
 
 enum status offer_or_need(struct node *node, struct consensus_manifest *manifest, bool *offered)
 {
-    struct datadir_offer offer = {0};
-    const enum status taken = datadir_offered_take(node->dir, &offer);
+    struct offer_marker offer = {0};
+    const enum status taken = offer_marker_take(datadir_fd(node->dir), &offer);
     if (taken == STATUS_IO) {
         fail_stop(EXIT_DISK, PART, "cannot remove the marker file offered");
     }

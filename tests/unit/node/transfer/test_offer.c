@@ -1,6 +1,7 @@
 /* A state that a leader offers: what is believed, and what the next start makes of it. */
 #include "consensus/raft/internal.h"
 #include "node/cluster/cluster.h"
+#include "node/datadir/offer_marker.h"
 #include "node/recovery/recovery.h"
 #include "node/request/request.h"
 #include "node/transfer/state.h"
@@ -137,12 +138,12 @@ static void an_offered_state_is_fetched_once(void **state)
 static void an_offer_keeps_the_addresses_of_unlisted_peers(void **state)
 {
     struct node *node = &((struct node_rig *)*state)->node;
-    const struct datadir_offer offer = {.end = OFFER,
-                                        .unlisted = {{.id = 2, .host = "listed-since", .port = 1},
-                                                     {.id = 9, .host = "::1", .port = 7109},
-                                                     {.id = node->id, .host = "itself", .port = 1}},
-                                        .unlisted_count = 3};
-    check_ok(datadir_offered_write(node->dir, &offer));
+    const struct offer_marker offer = {.end = OFFER,
+                                       .unlisted = {{.id = 2, .host = "listed-since", .port = 1},
+                                                    {.id = 9, .host = "::1", .port = 7109},
+                                                    {.id = node->id, .host = "itself", .port = 1}},
+                                       .unlisted_count = 3};
+    check_ok(offer_marker_write(datadir_fd(node->dir), &offer));
     bool offered = false;
     check_ok(offer_or_need(node, &(struct consensus_manifest){0}, &offered));
     assert_true(offered && node->peers_count == 3 && node->peers[2].id == 9);
@@ -155,7 +156,7 @@ static void a_needed_state_comes_first(void **state)
 {
     struct node *node = &((struct node_rig *)*state)->node;
     const struct consensus_manifest needed = {.index = 7};
-    check_ok(datadir_offered_write(node->dir, &(struct datadir_offer){.end = OFFER}));
+    check_ok(offer_marker_write(datadir_fd(node->dir), &(struct offer_marker){.end = OFFER}));
     check_ok(datadir_needs_state_write(node->dir, &needed));
     struct consensus_manifest manifest = {0};
     bool offered = true;
