@@ -157,26 +157,31 @@ static bool needs_no_command(const struct node *node)
     return node->promote->plan.is_lossless && rejoin_copy(node) == 0 && !is_log_behind(node);
 }
 
-uint32_t promote_awaited(const struct node *node)
-{
-    const bool waits = waiver_node(node) == 0 && !needs_no_command(node);
-    return waits && has_lasted(node, RESUME_AFTER_MS) ? node->promote->plan.absent : 0;
-}
-
 /* A permission must be for an absent voter. Only if there is none may it be for an old disk. */
-static bool is_due(struct node *node, uint64_t now_ns)
+static bool is_permitted(struct node *node, uint64_t now_ns)
 {
-    if (needs_no_command(node)) {
-        return has_lasted(node, RESUME_AFTER_MS);
-    }
     const struct peer_state *peer = node_peer(node, waiver_node(node));
     const struct members_forced *plan = &node->promote->plan;
-    if (plan->absent == 0 || peer == NULL || !has_lasted(node, PEER_SILENT_MS)) {
+    if (plan->absent == 0 || peer == NULL) {
         return false;
     }
     const bool is_up = peer_reachable(peer, now_ns);
     const bool is_replaced = is_up ? peer->log.stands_aside : can_rejoin(node, peer);
     return peer->id == plan->absent || (is_replaced ? plan->all_run : !is_up);
+}
+
+/* A permission for a copy's log does not end the wait for an absent voter, and must not hide it. */
+uint32_t promote_awaited(struct node *node)
+{
+    const bool waits =
+        !is_permitted(node, clock_monotonic_ns(node->clock)) && !needs_no_command(node);
+    return waits && has_lasted(node, RESUME_AFTER_MS) ? node->promote->plan.absent : 0;
+}
+
+static bool is_due(struct node *node, uint64_t now_ns)
+{
+    return needs_no_command(node) ? has_lasted(node, RESUME_AFTER_MS)
+                                  : is_permitted(node, now_ns) && has_lasted(node, PEER_SILENT_MS);
 }
 
 bool promote_admits(struct node *node, const struct peer_state *asker)

@@ -105,7 +105,7 @@ uint32_t rejoin_copy_after(const struct node *node, struct consensus_end end);
 void promote_open(struct node *node);
 void promote_tick(struct node *node, uint64_t now_ns);
 /* The absent voter without which this node could give the running nodes a quorum, or 0. */
-uint32_t promote_awaited(const struct node *node);
+uint32_t promote_awaited(struct node *node);
 /* Whether this node hears every node that it knows, and none has a longer log than this peer. */
 bool promote_vouches(const struct node *node, const struct peer_state *peer);
 /* May this quarantined peer rejoin for that, without a leader? */

@@ -112,6 +112,16 @@ static void the_permission_lapses_when_the_node_returns(void **state)
     assert_true(promote_awaited(&rig->node) == 3 && forced.count == 0);
 }
 
+static void a_permission_for_the_replaced_node_does_not_hide_the_absent_one(void **state)
+{
+    struct node_rig *rig = *state;
+    wait_beside(rig, OWN, OWN);
+    waiver_grant(&rig->node, 2);
+    wait_beside(rig, OWN, OWN);
+    assert_int_equal(waiver_node(&rig->node), 2);
+    assert_true(promote_awaited(&rig->node) == 3 && forced.count == 0);
+}
+
 static void a_log_that_is_replaced_leaves_its_newest_members(void **state)
 {
     struct node_rig *rig = *state;
@@ -140,6 +150,7 @@ int main(void)
         TEST(only_the_operator_gives_a_vote_without_a_leader),
         TEST(a_longer_log_or_ledger_is_never_overruled),
         TEST(the_permission_lapses_when_the_node_returns),
+        TEST(a_permission_for_the_replaced_node_does_not_hide_the_absent_one),
         TEST(a_log_that_is_replaced_leaves_its_newest_members),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
