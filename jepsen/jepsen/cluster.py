@@ -21,6 +21,7 @@ from .disk import Disk
 
 PEER_PORT, CLIENT_PORT = 7100, 7200
 RESTART_S = 1.0
+LAST_LINE_BYTES = 400
 STATUS_EVERY_S = 0.2
 DIGEST_EVERY = 5  # statuses
 CORE_BYTES_MAX = 512 << 20
@@ -49,6 +50,7 @@ class Node:
         self.program = self.config = None  # paths, for its next start
         self.process = None
         self.pid = None
+        self.starting = False  # its process may exist, but `pid` is not known yet
         self.held = True  # the supervisor does not start it
         self.wanted = asyncio.Event()  # not held
         self.cause = None  # why it ends, where somebody wants that
@@ -216,13 +218,20 @@ class Cluster:
     async def _supervise(self, node):
         while not self.closing:
             await node.wanted.wait()
+            if node.held:
+                continue
+            node.starting = True
             await self._spawn(node)
+            node.starting = False
+            if node.held:  # a fault came during the start, and could not signal the process
+                self.kill(node, "kill")
             status = await node.process.wait()
             pid, node.pid = node.pid, None
             node.paused = False
             self.last_status[node.name] = None
             ended = {"status": status if status >= 0 else None,
-                     "signal": -status if status < 0 else None}
+                     "signal": -status if status < 0 else None,
+                     "last_line": self._last_line(node) if status else None}
             cause = node.cause or self._excuse(node, status)
             self.history.cluster("node-exit", {"node": node.name, "pid": pid, **ended,
                                                "cause": cause})
@@ -280,9 +289,9 @@ class Cluster:
     async def gone(self, node, seconds=5):
         """Waits until the process has ended; returns whether it has."""
         deadline = time.monotonic() + seconds
-        while node.alive and time.monotonic() < deadline:
+        while (node.alive or node.starting) and time.monotonic() < deadline:
             await asyncio.sleep(0.01)
-        return not node.alive
+        return not (node.alive or node.starting)
 
     def pause(self, node):
         node.paused = True
@@ -308,6 +317,11 @@ class Cluster:
 
     def log_size(self, node):
         return os.path.getsize(self.log_path(node))
+
+    def _last_line(self, node):
+        with open(self.log_path(node), "rb") as log:
+            log.seek(max(0, self.log_size(node) - LAST_LINE_BYTES))
+            return log.read().rstrip().rpartition(b"\n")[2].decode("utf-8", "replace")
 
     def served_since(self, node, mark):
         """Whether the node got so far as to take part, after this position in its log."""

@@ -91,6 +91,7 @@ Cluster
 process "cluster", type info.
     f = node-start  value {node, pid}
     f = node-exit   value {node, pid, status: int or null, signal: int or null,
+                           last_line: of its log, or null after status 0,
                            cause: "kill", "power-cut", "stop" ... or null where nobody asked for it}
     f = status      value {node: who was asked, ok: bool} and where ok the fields of cluster.status:
                            leader, term, nodes [{id, role, term, seq, digest ...}], counters.
