@@ -323,10 +323,7 @@ void model_run_payment(struct model *model, const struct model_command *command,
         if (model_hidden(model, command, payment->id)) {
             outcome->code = CODE_IDEMPOTENCY_MISMATCH;
         } else if (model_differ(&model->books, payment, kept->payment, kept->outcome.seq,
-                                outcome)) {
-            outcome->original_seq = kept->outcome.seq;
-        } else if (model_guesses(model, command)) {
-            (void)model_refuse(outcome, CODE_IDEMPOTENCY_MISMATCH, FIELD_CONDITIONS, 0);
+                                model_guesses(model, command), outcome)) {
             outcome->original_seq = kept->outcome.seq;
         } else {
             replay(&kept->outcome, outcome);

@@ -24,11 +24,12 @@ static bool is_hopeless(struct model *model, const struct model_command *command
             kept->payment != NULL ? kept->payment : commands[first_item(commands, i)].payment;
         const uint64_t seq = kept->payment != NULL ? kept->outcome.seq : model->seq + 1;
         struct model_outcome ignored = {0};
-        if (model_differ(&model->books, payment, then, seq, &ignored)) {
+        if (model_differ(&model->books, payment, then, seq, model_guesses(model, &commands[i]),
+                         &ignored)) {
             return true;
         }
         if ((kept->payment != NULL && kept->outcome.code != CODE_OK) ||
-            model_hidden(model, &commands[i], payment->id) || model_guesses(model, &commands[i])) {
+            model_hidden(model, &commands[i], payment->id)) {
             return true;
         }
         const bool stands = kept->payment != NULL || first_item(commands, i) != i;
@@ -81,7 +82,8 @@ static void run_hopeless(struct model *model, const struct model_command *comman
             model_run_payment(model, &commands[i], 0, time_ns, &outcomes[i]);
         } else if (first_item(commands, i) != i && may != CODE_OK) {
             outcomes[i].code = may;
-        } else if (!model_differ(&model->books, payment, first, model->seq + 1, &outcomes[i])) {
+        } else if (!model_differ(&model->books, payment, first, model->seq + 1, false,
+                                 &outcomes[i])) {
             outcomes[i] = (struct model_outcome){.code = CODE_BATCH_ABORTED};
         }
     }

@@ -203,9 +203,10 @@ bool model_conditions_met(const struct model_books *books, const struct model_pa
     return true;
 }
 
-enum field model_extras_differ(const struct model_payment *now, const struct model_payment *then)
+enum field model_extras_differ(const struct model_payment *now, const struct model_payment *then,
+                               bool guesses)
 {
-    bool same = now->conditions_count == then->conditions_count;
+    bool same = !guesses && now->conditions_count == then->conditions_count;
     for (uint32_t i = 0; same && i < now->conditions_count; i++) {
         const struct condition *a = &now->conditions[i];
         const struct condition *b = &then->conditions[i];

@@ -164,9 +164,9 @@ void model_run_atomic(struct model *model, const struct model_command *commands,
 bool model_refuse(struct model_outcome *outcome, enum code code, enum field field, uint32_t leg);
 
 /* Whether a request asks for something else than what was recorded at this seq; then the outcome
- * says so. */
+ * says so. `guesses` is from model_guesses: a right guess gets the response of a wrong one. */
 bool model_differ(const struct model_books *books, const struct model_payment *now,
-                  const struct model_payment *then, uint64_t recorded_seq,
+                  const struct model_payment *then, uint64_t recorded_seq, bool guesses,
                   struct model_outcome *outcome);
 
 /* Puts a posted payment into the list; takes out again all behind the first `count`. */
@@ -203,7 +203,8 @@ bool model_conditions_seen(uint64_t seen, const struct model_payment *payment,
 bool model_conditions_met(const struct model_books *books, const struct model_payment *payment,
                           struct model_outcome *outcome);
 /* The first field of level 2 in which a retry differs, apart from the legs; or FIELD_NONE. */
-enum field model_extras_differ(const struct model_payment *now, const struct model_payment *then);
+enum field model_extras_differ(const struct model_payment *now, const struct model_payment *then,
+                               bool guesses);
 
 /* ---- model_sight.c -------------------------------------------------------------------------- */
 

@@ -86,7 +86,7 @@ static bool legs_differ(const struct model_books *books, const struct model_paym
 }
 
 bool model_differ(const struct model_books *books, const struct model_payment *now,
-                  const struct model_payment *then, uint64_t recorded_seq,
+                  const struct model_payment *then, uint64_t recorded_seq, bool guesses,
                   struct model_outcome *outcome)
 {
     outcome->code = CODE_IDEMPOTENCY_MISMATCH;
@@ -119,7 +119,7 @@ bool model_differ(const struct model_books *books, const struct model_payment *n
         outcome->field = FIELD_FORCE;
         return true;
     }
-    outcome->field = model_extras_differ(now, then);
+    outcome->field = model_extras_differ(now, then, guesses);
     if (outcome->field != FIELD_NONE) {
         return true;
     }
