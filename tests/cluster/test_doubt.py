@@ -246,7 +246,8 @@ async def what_nobody_remembers_is_lost_until_its_disk_is_back(run):
     await pay(client, book, account, 1)
     await cluster.wait_equal()
     cluster.kill(1)
-    shutil.copytree(cluster.data_dir(3), old)  # nothing is under way
+    # No payment is under way, but the node may be replacing a marker file.
+    shutil.copytree(cluster.data_dir(3), old, ignore=shutil.ignore_patterns("*.tmp"))
     await pay(client, book, account, 9)
     cluster.kill(3)
     await rest(cluster, 2)
@@ -282,7 +283,8 @@ async def a_node_that_runs_twice_is_noticed(run):
         text = text.replace(f":{port}\"", f":{free_ports(1)[0]}\"")
     clone = cluster.write_config(text.replace("data/node{id}", "clone/node{id}"),
                                  os.path.join(cluster.dir, "clone.conf"))
-    shutil.copytree(cluster.data_dir(3), os.path.join(cluster.dir, "clone", "node3"))
+    shutil.copytree(cluster.data_dir(3), os.path.join(cluster.dir, "clone", "node3"),
+                    ignore=shutil.ignore_patterns("*.tmp"))
     cluster.start(3)
     await cluster.wait_leader()
     log_path = pathlib.Path(cluster.dir, "clone.log")

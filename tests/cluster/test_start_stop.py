@@ -394,7 +394,8 @@ async def the_script_finds_what_it_started(run):
         assert "demo is skipped" in (await script("up")).stdout
         assert script.payments() == paid
         copy = Script(run, script.dir + "-copy")  # its files name the processes of this one
-        shutil.copytree(script.dir, copy.dir, ignore=shutil.ignore_patterns("ledger", "raft"))
+        shutil.copytree(script.dir, copy.dir,
+                        ignore=shutil.ignore_patterns("ledger", "raft", "*.tmp"))
         assert "stopped 0 nodes" in (await copy("down")).stdout
         assert script.payments() == paid
         for option in script.ports:
