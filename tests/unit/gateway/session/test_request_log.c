@@ -21,9 +21,18 @@ struct talk {
     enum code code;    /* of the node's answers */
     enum code refusal; /* of the payment */
     uint32_t times;
+    uint32_t per_second; /* messages after which the next second begins; 0: never */
     const char *message;
     const char *wanted; /* in the replies */
 };
+
+static _Atomic uint64_t seconds = 1;
+
+static uint64_t seconds_ns(void *data)
+{
+    (void)data;
+    return atomic_load(&seconds) * 1000000000;
+}
 
 /* In a child, whose standard error is looked at. */
 static void talk_run(void *data)
@@ -32,12 +41,18 @@ static void talk_run(void *data)
     struct rig *rig = rig_open();
     struct peer peer;
     request_log_init(&requests, 2, talk->lines_max);
+    struct clock clock = *clock_system();
+    clock.monotonic_ns = seconds_ns;
+    rig->options.clock = &clock;
     rig->options.request_log = &requests;
     atomic_store(&rig->node.code, (int)talk->code);
     atomic_store(&rig->node.refusal, (int)talk->refusal);
     rig_start(rig);
     peer_open_websocket(&peer, rig->port, NULL);
     for (uint32_t i = 0; i < talk->times; i++) {
+        if (talk->per_second > 0 && i % talk->per_second == 0) {
+            atomic_fetch_add(&seconds, 1);
+        }
         peer_message(&peer, talk->message);
         assert_true(peer_reply(&peer, 5000));
         if (talk->wanted != NULL) {
@@ -104,14 +119,10 @@ static void a_client_is_told_the_trace_of_what_only_the_log_explains(void **stat
 static void successes_use_half_of_the_lines(void **state)
 {
     (void)state;
-    struct talk talk = {.lines_max = 10, .times = 60, .message = PAY("1", "")};
-    uint32_t lines = lines_of(talk);
-    assert_in_range(lines, 5, 15); /* where a second or two begin meanwhile */
-    assert_int_equal(lines % 5, 0);
+    struct talk talk = {.lines_max = 10, .times = 60, .per_second = 30, .message = PAY("1", "")};
+    assert_int_equal(lines_of(talk), 2 * 5);
     talk.refusal = CODE_INSUFFICIENT_FUNDS;
-    lines = lines_of(talk);
-    assert_in_range(lines, 10, 30);
-    assert_int_equal(lines % 10, 0);
+    assert_int_equal(lines_of(talk), 2 * 10);
     has("unlogged=");
 }
 
