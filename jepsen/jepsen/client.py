@@ -273,26 +273,29 @@ class Pool:
                 await link.close()
 
     async def settle(self, asks, seconds, seen=None):
-        """Executes all until each is answered ok; returns the Asks that were not. seen(ask,
-        record) is
-        called with each answer."""
+        """Executes all until each is answered ok, or none has been for `seconds`. Returns the Asks
+        that were not. seen(ask, record) is called with each answer."""
+        now = asyncio.get_running_loop().time
         left = list(asks)
         open_asks = set()
         failed = []
         event = asyncio.Event()
 
         def done(ask, record):
+            nonlocal deadline
             open_asks.discard(ask)
             if record is None or record["type"] != "ok":
                 failed.append(ask)
-            elif seen is not None:
-                seen(ask, record)
+            else:
+                deadline = now() + seconds
+                if seen is not None:
+                    seen(ask, record)
             event.set()
-        deadline = asyncio.get_running_loop().time() + seconds
+        deadline = now() + seconds
         left.reverse()
         limit = 2 * self.concurrency
         while left or open_asks or failed:
-            if asyncio.get_running_loop().time() > deadline:
+            if now() > deadline:
                 self.drop_all()
                 break
             if failed and not left and not open_asks:

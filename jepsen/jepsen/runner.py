@@ -23,9 +23,9 @@ CLIENT_TIMEOUT_S = 2.0
 SETUP_S = 30
 HEAL_MIN_S = 4.0  # longer than any request lives in the nodes
 HEAL_MAX_S = 15.0
-FINAL_S = 60
+FINAL_S = 60  # without any answer to the final reads
 CONSUMERS_S = 15  # for the last events
-RUNS_LIMIT_S = 180  # beyond twice the time of the load: a run that takes longer is broken off
+RUNS_LIMIT_S = 420  # beyond twice the time of the load: a run that takes longer is broken off
 
 
 class Options:

@@ -11,6 +11,7 @@ from unittest import mock
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from jepsen import cli, faults, flips, history, matrix, mutants, nemesis, runner  # noqa: E402
+from jepsen.client import Ask, Pool  # noqa: E402
 from jepsen.workloads import ALL as WORKLOADS  # noqa: E402
 
 NODES = ["n1", "n2", "n3"]
@@ -94,6 +95,28 @@ class Workloads(unittest.TestCase):
                                    ask.value["id"]) if v and v.startswith("reg:"))
             counts[key] = counts.get(key, 0) + 1
         self.assertLessEqual(max(counts.values()), 200)
+
+
+class FinalReads(unittest.TestCase):
+    def unanswered(self, answer):
+        """Of 200 reads with a limit of 60 s, where each answer takes a second."""
+        async def settle():
+            loop = asyncio.get_running_loop()
+            pool = Pool(None, {"n1": ""}, 1, 2)
+
+            async def wait(_):
+                loop.time.return_value += 1
+                pool.waiting.popleft().finish({"type": answer})
+            with mock.patch.object(loop, "time", return_value=0), \
+                    mock.patch("asyncio.Event.wait", wait):
+                return await pool.settle([Ask("read-payment", {}) for _ in range(200)], 60)
+        return len(asyncio.run(settle()))
+
+    def test_slow_answers_are_all_awaited(self):
+        self.assertEqual(self.unanswered("ok"), 0)
+
+    def test_failures_do_not_extend_the_limit(self):
+        self.assertEqual(self.unanswered("fail"), 200)
 
 
 class Files(unittest.TestCase):
