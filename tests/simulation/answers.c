@@ -479,8 +479,10 @@ static enum verdict judge_read_error(const struct attempt *attempt, const struct
     if (text_equal(reply->code, TEXT("not_found"))) {
         return judge_absent(attempt, reply);
     }
-    if (attempt->before_users && attempt->operation->mode == READ_STALE &&
-        text_equal(reply->code, TEXT("key_unknown"))) {
+    const struct operation *operation = attempt->operation;
+    const bool takes_any_state = operation->mode == READ_STALE ||
+                                 (operation->mode == READ_MIN_SEQ && operation->min_seq == 0);
+    if (attempt->before_users && takes_any_state && text_equal(reply->code, TEXT("key_unknown"))) {
         return VERDICT_DEFINITE;
     }
     if (!reply->retryable) {
