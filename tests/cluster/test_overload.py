@@ -60,7 +60,7 @@ def all_posted(result):
 async def behind_a_long_queue_the_rest_is_refused_early(run):
     """More than the cluster can do: what it takes is done, what it refuses surely is not, and who
     reads is served. Afterwards all is as before."""
-    cluster = await run.started()
+    cluster = await run.started(top=f"request_timeout_ms = {min(int(slow(5000)), 60000)}")
     leader = await cluster.any_leader()
     clients = [await run.client(cluster, number) for number in cluster.nodes for _ in range(2)]
     reader = await run.client(cluster, leader)
