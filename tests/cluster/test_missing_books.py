@@ -332,8 +332,11 @@ async def random_recovery(node, seed):
               if "main" in one and time_of(one["expires_at"]) < now]
     if found.returncode == 0 and not credit:
         # A hold that expired in the cluster for lack of its extension cannot come back.
-        assert all(text.startswith("status: raised") and "hold_ended" in text
-                   for text in different.values()) and new_sums == sums, different
+        for one, text in different.items():
+            assert re.match("status: (raised|lowered) in the old ledger, refused", text), different
+            hold = await node.get({"id": (await node.get({"id": one}))["original"]})
+            assert hold["status"] != "held" and time_of(hold["ends_at"]) < now, (text, hold)
+        assert new_sums == sums, different
         posted = {"=".join(one) for one in (await balances(node, "posted")).items()}
         assert posted == set(model.split()), posted ^ set(model.split())
         await node.clock(f"{now.isoformat()[:10]}T23:00:00Z")
@@ -355,7 +358,8 @@ async def random_recovery(node, seed):
 async def random_histories_come_back_from_a_random_cut(run):
     first, results = random.randrange(10**9), []
     # In the first history, a hold that cannot come back lowers no balance, so it reserves nothing.
-    for seed in (436738735, *range(first, first + run.rounds(4, 100))):
+    # In the second, such a hold was also lowered.
+    for seed in (436738735, 787040946, *range(first, first + run.rounds(4, 100))):
         async with temporary(run) as node:
             try:
                 results.append(await random_recovery(node, seed))
