@@ -127,7 +127,7 @@ void consensus_close(struct consensus *consensus, void (*done)(void *data), void
     uv_close((uv_handle_t *)&consensus->prepare, consensus_handle_closed);
     uv_close((uv_handle_t *)&consensus->check, consensus_handle_closed);
     guard_close(&consensus->guard);
-    if (consensus->started) {
+    if (consensus->links.endpoint != NULL) { /* a failed start may not have opened them */
         links_close(&consensus->links);
     }
     if (consensus->raft_open) {
