@@ -131,16 +131,15 @@ enum status identity_read(int dir_fd, struct identity *identity)
         status = identity_parse((struct text){(const char *)bytes.data, bytes.size}, identity);
     }
     buffer_deinit(&bytes);
-    return status;
+    return status == STATUS_OK ? note_inode(dir_fd, &note_identity, &identity->found_at) : status;
 }
 
-enum identity_place identity_look(int dir_fd, const struct identity *identity)
+enum identity_place identity_look(const struct identity *identity)
 {
-    const struct inode now = note_inode(dir_fd, &note_identity);
-    if (!inode_is_known(&now)) {
+    if (!inode_is_known(&identity->found_at)) {
         return IDENTITY_UNKNOWN;
     }
-    return inode_equal(&now, &identity->place) ? IDENTITY_SAME : IDENTITY_COPIED;
+    return inode_equal(&identity->found_at, &identity->place) ? IDENTITY_SAME : IDENTITY_COPIED;
 }
 
 bool identity_is_foreign(const char *data, char *error, size_t error_size)

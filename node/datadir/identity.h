@@ -14,6 +14,7 @@ struct identity {
     struct consensus_identity self;
     char cluster[CLUSTER_NAME_BYTES_MAX + 1];
     struct inode place;
+    struct inode found_at; /* where identity_read found the file; not stored */
 };
 
 /* Of this node, as `format` makes it; without a place. */
@@ -54,7 +55,7 @@ enum identity_place {
     IDENTITY_UNKNOWN, /* the file system can not tell */
 };
 
-/* Is the note, as it was read from this directory, still where it was written? */
-enum identity_place identity_look(int dir_fd, const struct identity *identity);
+/* Did identity_read find the file where it was written? */
+enum identity_place identity_look(const struct identity *identity);
 
 #endif

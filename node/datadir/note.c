@@ -109,15 +109,15 @@ void note_give(int dir_fd, const struct note_kind *kind, const char *model)
     }
 }
 
-struct inode note_inode(int dir_fd, const struct note_kind *kind)
+enum status note_inode(int dir_fd, const struct note_kind *kind, struct inode *inode)
 {
     const int fd = openat(dir_fd, kind->name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0) {
-        return (struct inode){0};
+        return errno == ENOENT ? STATUS_NOT_FOUND : STATUS_IO;
     }
-    const struct inode inode = inode_of(fd);
+    *inode = inode_of(fd);
     (void)close(fd);
-    return inode;
+    return STATUS_OK;
 }
 
 /* Reads up to size bytes; *read is less only at the end of the file. */

@@ -38,8 +38,8 @@ enum status MUST_CHECK note_read(int dir_fd, const struct note_kind *kind, struc
  * the same directory. Does nothing for other users. */
 void note_give(int dir_fd, const struct note_kind *kind, const char *model);
 
-/* Where the note's file is now; all 0 also where there is none. */
-struct inode note_inode(int dir_fd, const struct note_kind *kind);
+/* Where the note's file is now. STATUS_NOT_FOUND, STATUS_IO with errno. */
+enum status MUST_CHECK note_inode(int dir_fd, const struct note_kind *kind, struct inode *inode);
 
 /* Durably gone afterwards; no note is fine. STATUS_IO with errno. */
 enum status MUST_CHECK note_remove(int dir_fd, const struct note_kind *kind);
