@@ -316,16 +316,13 @@ static enum exit_status markers_read(struct start *start)
     const enum exit_status status = damage_look(start->node);
     if (status == EXIT_DONE) {
         start->need = offer_or_need(start->node, &start->wanted, &start->is_offered);
+        damage_require_marker("needs-state", start->need);
     }
     return status;
 }
 
 static enum exit_status state_fetch(struct start *start)
 {
-    if (start->need != STATUS_OK) {
-        log_error(PART, "the marker file needs-state is corrupt: %s", status_text(start->need));
-        return EXIT_DATA;
-    }
     struct consensus_options options = *start->options;
     options.peers_count = start->node->peers_count + 1; /* with those that an offer has added */
     const enum status status = copy_fetch(start->node, &options, &start->wanted, start->is_offered);

@@ -13,9 +13,23 @@
 #include "node/datadir/fault.h"
 #include "node/datadir/offer_marker.h"
 
+#include <errno.h>
+#include <string.h>
 #include <unistd.h>
 
 static const char *const PART = "damage";
+
+void damage_require_marker(const char *name, enum status read)
+{
+    if (read == STATUS_CORRUPT) {
+        fail_stop(EXIT_DATA, PART, "the marker file `%s` is corrupt: replace this node", name);
+    }
+    if (read != STATUS_OK && read != STATUS_NOT_FOUND) {
+        fail_stop(EXIT_DISK, PART,
+                  "cannot read the marker file `%s`: %s. Check the disk and the file's owner", name,
+                  read == STATUS_IO ? strerror(errno) : status_text(read));
+    }
+}
 
 /* Any state of a peer will do: raft says at the next start if its log begins behind it. */
 static void fetch_note(struct node *node)
@@ -29,9 +43,7 @@ static void fetch_note(struct node *node)
 static void log_index_note(struct node *node, uint64_t index)
 {
     uint64_t noted = 0;
-    if (datadir_log_index_read(node->dir, &noted) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the marker file `log-index` is corrupt: replace this node");
-    }
+    damage_require_marker("log-index", datadir_log_index_read(node->dir, &noted));
     if (index > noted && datadir_log_index_write(node->dir, index) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "cannot write the marker file `log-index`: check the disk");
     }
@@ -41,9 +53,7 @@ static void log_index_note(struct node *node, uint64_t index)
 uint64_t damage_opened_index(struct node *node)
 {
     uint64_t copied = 0;
-    if (datadir_copy_index_read(node->dir, &copied) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the marker file `copy-index` is corrupt: replace this node");
-    }
+    damage_require_marker("copy-index", datadir_copy_index_read(node->dir, &copied));
     return node->opened_index > copied ? node->opened_index : 0;
 }
 

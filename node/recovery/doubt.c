@@ -133,9 +133,7 @@ uint64_t doubt_applied_index(struct node *node)
 {
     const uint64_t opened = damage_opened_index(node);
     uint64_t had = 0;
-    if (datadir_log_index_read(node->dir, &had) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the marker file `log-index` is corrupt: replace this node");
-    }
+    damage_require_marker("log-index", datadir_log_index_read(node->dir, &had));
     return opened > had ? opened : had;
 }
 

@@ -183,6 +183,9 @@ void diverge_on_tell(struct node *node, uint32_t peer, const struct link_item *i
 void diverge_tick(struct node *node, uint64_t now_ns);
 
 /* ---- damage.c */
+/* Ends the process unless `read` says that the marker file is intact or absent. Only a corrupt file
+ * forbids a restart. Call it right after the read, because it reports errno. */
+void damage_require_marker(const char *name, enum status read);
 /* This thread is about to write the note needs-state and to end the process; another one that comes
  * here waits for that. Any thread. */
 void node_give_up(struct node *node);

@@ -410,9 +410,7 @@ static void judge(struct node *node, struct peer_state *peer, const struct conse
     peer->log.judged = true;
     const struct consensus_end end = own_end(node);
     struct consensus_end cut = {0};
-    if (datadir_log_cut_read(node->dir, &cut) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the marker file `log-cut` is corrupt: replace this node");
-    }
+    damage_require_marker("log-cut", datadir_log_cut_read(node->dir, &cut));
     peer->log.attests = !consensus_end_before(told, &node->told->loaded);
     /* That a log has begun is noted without a term, and a restored one begins in a late term. */
     const bool lacks =
@@ -570,9 +568,7 @@ void told_on_cut(void *data, const struct consensus_end *end)
 {
     struct node *node = data;
     struct consensus_end cut = {0};
-    if (datadir_log_cut_read(node->dir, &cut) != STATUS_OK) {
-        fail_stop(EXIT_DATA, PART, "the marker file `log-cut` is corrupt: replace this node");
-    }
+    damage_require_marker("log-cut", datadir_log_cut_read(node->dir, &cut));
     if (consensus_end_before(&cut, end) && datadir_log_cut_write(node->dir, end) != STATUS_OK) {
         fail_stop(EXIT_DISK, PART, "cannot write the marker file `log-cut`: check the disk");
     }

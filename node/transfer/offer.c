@@ -92,7 +92,8 @@ enum status offer_or_need(struct node *node, struct consensus_manifest *manifest
     struct offer_marker offer = {0};
     const enum status taken = offer_marker_take(datadir_fd(node->dir), &offer);
     if (taken == STATUS_IO) {
-        fail_stop(EXIT_DISK, PART, "cannot remove the marker file offered");
+        fail_stop(EXIT_DISK, PART,
+                  "cannot read or remove the marker file `offered`: check the disk");
     }
     const enum status status = datadir_needs_state_read(node->dir, manifest);
     /* A damaged offer is none: the leader repeats it. */
