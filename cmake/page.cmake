@@ -3,7 +3,7 @@
 # and share one scope, so a module must follow those that it imports, and names must be unique.
 set(page_dir ${CMAKE_SOURCE_DIR}/gateway/page)
 set(page_script "")
-foreach(name api format dom fit chart feed cluster calendar books actions payments refund order
+foreach(name api format dom fit calendar chart feed cluster books actions payments refund order
              journal csv sums accounts search trial finance access volume overview main)
     file(READ ${page_dir}/${name}.js module)
     string(APPEND page_script "${module}")

@@ -61,8 +61,8 @@ export async function accountsView({ query, signal }) {
 }
 
 /** Shows every change if the period fits in one page, and otherwise evenly spaced balances.
- * @param {Account} account @param {Period} period */
-async function balanceChart(account, period) {
+ * @param {Account} account @param {Period} period @param {string} zone */
+async function balanceChart(account, period, zone) {
   const page = await read('account.statement', { ...period, limit: 1000 })
   const now = Math.max(Date.now(), Date.parse(page.time))
   const end = Math.min(now, period.to ? Date.parse(period.to) : now)
@@ -74,8 +74,9 @@ async function balanceChart(account, period) {
       return { time, posted: (await read('account.get', { id: account.id, at: time })).posted }
     }))
   const values = [page.opening, ...inner.map((one) => one.posted), page.closing]
-  const { figure, draw } = chart('Balance', account.currency
-    + (page.cursor ? `, sampled at ${BALANCE_SAMPLES} times` : ''), { steps: !page.cursor })
+  const title = end < now ? 'Balance until the end of the period' : 'Balance'
+  const { figure, draw } = chart(title, account.currency
+    + (page.cursor ? `, sampled at ${BALANCE_SAMPLES} times` : ''), { steps: !page.cursor, zone })
   draw([start, ...inner.map((one) => Date.parse(one.time)), end], [{ name: '',
     values: values.map((one) => Number(decimal(one, account.scale))),
     text: (index) => money(values[index], account) }])
@@ -238,7 +239,7 @@ export async function accountView(route) {
   const tab = Object.hasOwn(tabs, wanted) ? wanted : 'activity'
   const of = [id, account.entries, from, to, zone].join()
   if (drawn.of !== of || !drawn.chart.querySelector('figure')) {
-    drawn = { of, chart: make('div', '', part(async () => balanceChart(account, period()))) }
+    drawn = { of, chart: make('div', '', part(async () => balanceChart(account, period(), zone))) }
   }
   return [make('p', 'kind', 'Account'), heading(id, badge(account.state ?? ''),
     account.tier && badge(`tier ${account.tier}`, 'tier'), await freezeButton(account, signal)),

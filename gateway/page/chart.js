@@ -1,5 +1,6 @@
 // A line chart over time. The plot stretches to its box and the labels are HTML, so nothing has to
 // be measured. Floats only place pixels and label the axis; the readout shows exact text.
+import { zoned } from './calendar.js'
 import { byId, make, update } from './dom.js'
 import { moment } from './format.js'
 /** @import { Series } from './types.js' */
@@ -27,7 +28,7 @@ function shape(tag, attributes, ...children) {
 
 /** Returns the figure and a function that draws it. With `steps`, a value holds until the next.
  * The axis reaches at least `top`. @param {string} title @param {string} unit */
-export function chart(title, unit, { steps = false, top = 0 }) {
+export function chart(title, unit, { steps = false, top = 0, zone = 'UTC' }) {
   const [readout, yAxis, plot, xAxis] = ['readout', 'y', 'plot', 'x'].map((one) => make('div', one))
   yAxis.ariaHidden = plot.ariaHidden = xAxis.ariaHidden = 'true'
   /** The pointer's position across the plot, from 0 to 1. @type {number | null} */
@@ -47,7 +48,7 @@ export function chart(title, unit, { steps = false, top = 0 }) {
       .map((run) => `M${run}V${y(0)}H${parseFloat(run)}Z`).join('')
     const at = pointer === null ? times.length - 1
       : Math.max(0, times.findLastIndex((time) => time <= from + span * Number(pointer)))
-    const clock = (/** @type {number} */ time) => moment(new Date(time).toISOString())
+    const clock = (/** @type {number} */ time) => moment(zoned(new Date(time).toISOString(), zone))
     const [first, last] = span > 3 * DAY_MS ? [0, 10] : span > DAY_MS / 2 ? [5, 16] : [11, 19]
     update(plot, shape('svg', { viewBox: '0 0 100 100', preserveAspectRatio: 'none' },
       shape('path', { class: 'grid', d: ticks.map((tick) => `M0,${y(tick)}H100`).join('') }),
@@ -57,8 +58,8 @@ export function chart(title, unit, { steps = false, top = 0 }) {
     update(yAxis, ...ticks.map((tick) => make('span', '',
       Math.abs(tick) < 1e15 ? compact.format(tick) : tick.toExponential(1))))
     update(xAxis, ...(pointer === null ? [0, 0.5, 1].map((share) =>
-      make('span', '', clock(from + share * span).slice(first, last)))
-      : [make('strong', '', `${clock(times[at])} UTC`)]))
+      make('span', '', clock(from + share * span).slice(first, last), share === 1 && ` ${zone}`))
+      : [make('strong', '', `${clock(times[at])} ${zone}`)]))
     update(readout, ...series.map(({ name, text }, index) => make('span', '',
       name && make('span', `key s${index}`, `${name} `), make('strong', '', text(at)))))
     plot.onpointermove = plot.onpointerleave = (event) => {

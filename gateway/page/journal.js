@@ -79,6 +79,7 @@ function fromIndex(filter, index, signal, empty) {
 function journalLists(filter, signal) {
   const { account, reference, status } = filter
   const none = `No payment${session.full ? '' : ' that you can see'} matches.`
+    + (account.endsWith(':') ? ` For all accounts with this prefix, enter ${account}*` : '')
   const about = (/** @type {string} */ text) => make('p', 'about', text)
   if (reference && status !== 'refused') { // the index of references has no refused payments
     return [about(`In the order of their references. ${LATEST_OWNER}`),

@@ -234,6 +234,9 @@ async def finance_gets_sums_and_balances_in_a_time_zone(run):
                       "Opening balance\n1.00 EUR", "2018-11-04 01:00:00")
         assert await show.download("statement_wallet_0000_2018-11-04.csv") == pay_tool(
             cluster, "statement", "wallet:0000", "--csv", "--from=2018-11-04", "--tz", zone).stdout
+        await show.go(f"#account/wallet:0000?from=2018-11-10&to=2018-11-10&tz={zone}",
+                      "Balance until the end of the period", "11-10 00:00", f"11-11 00:00 {zone}")
+        await show.go("#payments?account=wallet:", "with this prefix, enter wallet:*")
         await show.go(f"#finance?period=2018-11&by=ledger&tz={zone}", "wallet:*", "balanced")
         saved = await show.download("trial-balance_2018-11_ledger-time.csv")
         assert "wallet:*,EUR,0.00,-4321.00," in saved and saved == pay_tool(
