@@ -46,14 +46,15 @@ static bool verb_begins(const struct verb *verb, const char *words)
 }
 
 /* Prints one line for each command with this first word. Returns whether there is any. */
-static bool summaries_print(FILE *out, const char *word)
+static bool summaries_print(FILE *out, const char *heading, const char *word)
 {
     bool found = false;
     struct command_verb made;
     const struct verb *verb = NULL;
     for (uint32_t i = 0; (verb = verb_at(i, &made)) != NULL; i++) {
         if (verb_begins(verb, word)) {
-            (void)fprintf(out, "  payledger %-16s %s\n", verb->name, verb->summary);
+            (void)fprintf(out, "%s  payledger %-16s %s\n", found ? "" : heading, verb->name,
+                          verb->summary);
             found = true;
         }
     }
@@ -141,12 +142,16 @@ static bool verb_is_near(const char *name, const char *first, const char *second
 /* Lists the commands of a group such as `account`, also if its name is mistyped. */
 static bool group_print(FILE *out, const char *first)
 {
+    const char *heading = "all commands of this group:\n";
+    if (summaries_print(out, heading, first)) {
+        return true;
+    }
     for (uint32_t i = 0; i < ARRAY_COUNT(suggested); i++) {
         const struct text word = {suggested[i].name, strcspn(suggested[i].name, " ")};
         if (word.data[word.size] == ' ' && word_is_near(first, word)) {
             char group[COMMAND_NAME_BYTES];
             (void)snprintf(group, sizeof(group), "%.*s", (int)word.size, word.data);
-            return summaries_print(out, group);
+            return summaries_print(out, heading, group);
         }
     }
     return false;
@@ -175,7 +180,7 @@ void verb_unknown(FILE *out, const char *first, const char *second)
     (void)fputs("payledger: unknown command '", out);
     escape_message(out, text_of(both));
     (void)fprintf(out, "'%s\n", nearest.hint);
-    if (!summaries_print(out, first) && !group_print(out, first)) {
+    if ((second != NULL && nearest.hint[0] != '\0') || !group_print(out, first)) {
         (void)fputs("payledger help lists all commands\n", out);
     }
 }
@@ -187,7 +192,7 @@ static void overview_print(FILE *out)
     for (uint32_t i = 0; i < ARRAY_COUNT(topics); i++) {
         (void)fprintf(out, "\n%s:\n", topics[i].title);
         for (const char *const *word = topics[i].words; *word != NULL; word++) {
-            summaries_print(out, *word);
+            summaries_print(out, "", *word);
         }
     }
     (void)fprintf(out, "  payledger %-16s %s\n\n", "help [COMMAND]",

@@ -49,6 +49,8 @@ async def mistyped_commands_and_options(run):
         assert f"did you mean '{meant}'?" in usage_error(cluster, *words)
     for words in (("account", "make"), ("acount", "open")):
         assert "payledger account open" in usage_error(cluster, *words)
+    assert "cluster upgrade" not in usage_error(cluster, "cluster", "status")
+    assert "all commands of this group:\n  payledger key" in usage_error(cluster, "key", "rotate")
     for words in ("frobnicate", "node revoke", "key and", "pki revok", "eraes", "access create",
                   "account delete", "account dilate", "user remove", "refund-al", "refnd",
                   "approved", "rejected", "reset", "released", "reverse", "account clone"):
