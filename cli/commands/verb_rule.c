@@ -338,6 +338,13 @@ enum client_exit rule_create_run(struct console *console)
         done_print(console, reply.result);
         rule_print(console, reply.result, console->out);
     }
+    if (!args_has(&console->args, "--per")) {
+        (void)fputs("warning: without --per, this rule limits no sum of payments\n",
+                    console->errors);
+    }
+    if (need == 0 && approvers != NULL && strchr(approvers, ',') != NULL) {
+        (void)fputs("warning: without --need, one approval is enough\n", console->errors);
+    }
     rule_accounts_note(console, limit.currency);
     return CLIENT_DONE;
 }

@@ -149,6 +149,11 @@ enum client_exit user_create_run(struct console *console)
     }
     json_object_close(&writer);
     end = console_call(console, "user.create", &reply);
+    if (end == CLIENT_DONE && role == NULL) {
+        (void)fprintf(console->errors, "warning: without --role, this user can pay from %s\n",
+                      accounts != NULL ? "all of --accounts"
+                                       : "the accounts that are named after it");
+    }
     if (end == CLIENT_DONE && key.until_ns != 0) {
         end = key_call(console, id, &key, &reply);
     }

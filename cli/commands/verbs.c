@@ -221,7 +221,7 @@ static const struct option key_options[] = {KEY_OPTIONS, OPTIONS_END};
 static const struct option user_options[] = {
     {"--role", "read|pay|operate|admin", false, "the user's role (default pay)"},
     {"--accounts", "LIST", false,
-     "accounts the user can pay from: 'bank,customer:*' (default: ID and ID:*)"},
+     "accounts the user can pay from: 'shop,customer:*' (default: ID and ID:*)"},
     {"--rate", "N", false, "requests per second at each node (default: no limit)"},
     {"--may", "WORD,...", false,
      "further permissions: close, freeze, unfreeze, force, force_pay, expire, tier (own "
@@ -447,7 +447,7 @@ static const struct verb verbs[] = {
     {"user create", "ID [--role ROLE] [--accounts LIST] [--for SPAN]",
      "create a user and its first API key",
      "The key is printed once, alone on standard output. The nodes store only its SHA-256:\n"
-     "    export PAYLEDGER_KEY=$(payledger user create app --accounts 'bank,customer:*')\n",
+     "    export PAYLEDGER_KEY=$(payledger user create app --role pay --accounts 'customer:*')\n",
      user_options, 1, 1, user_create_run},
     {"user freeze", "ID", "disable all API keys of a user", "", no_options, 1, 1, user_freeze_run},
     {"user unfreeze", "ID", "enable a frozen user's API keys again", "", no_options, 1, 1,

@@ -2,6 +2,7 @@
 import asyncio
 import json
 import pathlib
+import re
 import time
 
 import websockets
@@ -265,3 +266,11 @@ async def what_binds_nothing_is_not_called_done(run):
     for name, more, missing in (("any", (), "--max"), ("each", ("--max", "1.00 EUR"), "--per")):
         said = pay_tool(cluster, "mandate", "create", name, "--debit", "carol", *more).stderr
         assert f"warning: without {missing}, this mandate limits no sum" in said, said
+    for number, (noun, more, missing) in enumerate((
+            ("user", ("--accounts", "*"), ["--role"]), ("user", ("--role", "pay"), []),
+            ("rule", ("--approvers", "olga,app"), ["--per", "--need"]),
+            ("rule", ("--approvers", "olga", "--per", "payment"), []),
+            ("rule", ("--approvers", "olga,app", "--per", "day", "--need", "1"), []))):
+        terms = ("--debit", "carol", "--max", "1.00 EUR") if noun == "rule" else ()
+        said = pay_tool(cluster, noun, "create", f"omits{number}", *terms, *more).stderr
+        assert re.findall(r"warning: without (--\w+)", said) == missing, said
