@@ -116,9 +116,10 @@ async def retry_after_is_honoured(t):
         assert proxy.requests[retry]["at"] - proxy.requests[retry - 1]["at"] >= 0.69
     proxy, client = await t.behind(instead(error("storage_full", retry_after_ms=10 ** 7)))
     failed(await client.one(t.pay()), "Unavailable", "storage_full", says="exceeds the deadline")
-    proxy, client = await t.behind(*[instead(DROP)] * 3, passing)
+    proxy, client = await t.behind(*[instead(DROP)] * 4, passing)
     value(await client.one(t.pay()))
-    assert proxy.requests[3]["at"] - proxy.requests[0]["at"] >= 0.34  # 50, 100 and 200 ms
+    for retry, wait_s in enumerate((0.05, 0.1, 0.2, 0.4), 1):
+        assert proxy.requests[retry]["at"] - proxy.requests[retry - 1]["at"] >= wait_s - 0.01
 
 
 @case()
