@@ -177,6 +177,8 @@ final class Driver {
       Method setter = List.of(type.getMethods()).stream()
           .filter(one -> one.getName().equals(camel(field)) && one.getParameterCount() == 1)
           .filter(one -> (one.getParameterTypes()[0] == long.class) == value.isNumber())
+          // The order of getMethods varies between runs, and varargs reject a null array.
+          .filter(one -> !(one.isVarArgs() && value.isNull()))
           .findFirst().orElseThrow(() -> new NoSuchMethodException(field));
       setter.invoke(params, Json.MAPPER.<Object>convertValue(
           value, Json.MAPPER.constructType(setter.getGenericParameterTypes()[0])));
