@@ -69,8 +69,10 @@ class Interrupted(unittest.TestCase):
     def one(self, strike, after_s, directory_goes):
         mark = str(uuid.uuid4())
         links = set(os.listdir("/sys/class/net"))
+        # A shell's background job ignores SIGINT, and so would the command until it has a handler.
         run = subprocess.Popen(
-            [paths.RUN, "test", "-w", "set", "-n", "power-cut", "--time", "15", "--rate", "50"],
+            ["env", "--default-signal=INT", paths.RUN,
+             "test", "-w", "set", "-n", "power-cut", "--time", "15", "--rate", "50"],
             env={**os.environ, MARK: mark}, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
             text=True, start_new_session=True)
         deadline, seen = time.monotonic() + after_s, {}
