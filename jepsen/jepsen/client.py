@@ -23,6 +23,7 @@ ERRORS = (OSError, asyncio.TimeoutError, websockets.exceptions.WebSocketExceptio
 MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 RECONNECT_S = 0.15
 PREFERENCE_WAIT_S = 2.0  # so long an operation waits for a thread on the node that it wants
+CANCEL_AGAIN_S = 2.0  # longer than closing a link takes
 LOGINS_KEPT = 200  # idle connections with a key
 
 
@@ -33,6 +34,14 @@ def secret(key):
 
 def fingerprint(key):
     return hashlib.sha256(secret(key).encode()).hexdigest()
+
+
+async def cancel_all(tasks):
+    """Returns how each task ended. Before Python 3.12, asyncio.wait_for loses a cancellation that
+    arrives together with its result, so one may not be enough."""
+    while running := [task for task in tasks if task.cancel()]:
+        await asyncio.wait(running, timeout=CANCEL_AGAIN_S)
+    return await asyncio.gather(*tasks, return_exceptions=True)
 
 
 class Lost(Exception):
@@ -140,9 +149,7 @@ class Pool:
             self.tasks.append(asyncio.ensure_future(self._thread(thread, node)))
 
     async def close(self):
-        for task in self.tasks:
-            task.cancel()
-        await asyncio.gather(*self.tasks, return_exceptions=True)
+        await cancel_all(self.tasks)
         while self.logins:
             await self.logins.popitem()[0].close()
 

@@ -11,7 +11,7 @@ import json
 import time
 import urllib.parse
 
-from .client import ERRORS, MESSAGE_BYTES_MAX, RECONNECT_S, Link, Lost
+from .client import ERRORS, MESSAGE_BYTES_MAX, RECONNECT_S, Link, Lost, cancel_all
 
 WANDERER = "wanderer"
 STAY_S = 4.0  # of a connection
@@ -96,9 +96,7 @@ class Consumers:
     async def close(self):
         self.closing = True  # asyncio.wait_for may swallow a cancellation
         tasks, self.tasks = self.tasks.values(), {}
-        for task in tasks:
-            task.cancel()
-        for end in await asyncio.gather(*tasks, return_exceptions=True):
+        for end in await cancel_all(tasks):
             if isinstance(end, Exception):
                 self.history.cluster("problem", f"a consumer broke: {end!r}")
 

@@ -1,6 +1,7 @@
 """The running half, as far as it needs no cluster: schedules, workloads, mutants, flips."""
 
 import asyncio
+import contextlib
 import os
 import random
 import sys
@@ -95,6 +96,20 @@ class Workloads(unittest.TestCase):
                                    ask.value["id"]) if v and v.startswith("reg:"))
             counts[key] = counts.get(key, 0) + 1
         self.assertLessEqual(max(counts.values()), 200)
+
+
+class Closing(unittest.IsolatedAsyncioTestCase):
+    async def test_a_thread_that_loses_a_cancellation_still_ends(self):
+        async def connect(_node):
+            with contextlib.suppress(asyncio.CancelledError):
+                await asyncio.Event().wait()
+            return link
+        link, pool = mock.AsyncMock(), Pool(None, {"n1": ""}, 1, 2)
+        with mock.patch.object(pool, "_connect", connect):
+            pool.start()
+            await asyncio.sleep(0)
+            await asyncio.wait_for(pool.close(), 30)
+        link.close.assert_awaited_once()
 
 
 class FinalReads(unittest.TestCase):
