@@ -224,7 +224,7 @@ enum status datadir_look(const struct config *config, enum identity_place *place
     struct identity identity;
     const enum status status = identity_check(fd, config, &identity, error, error_size);
     if (status == STATUS_OK) {
-        *place = identity_look(&identity);
+        *place = identity_look(fd, &identity);
     }
     (void)close(fd);
     return status;
@@ -257,7 +257,7 @@ const struct consensus_identity *datadir_identity(const struct datadir *dir)
 
 enum identity_place datadir_place(const struct datadir *dir)
 {
-    return identity_look(&dir->identity);
+    return identity_look(dir->fd, &dir->identity);
 }
 
 enum status datadir_vouch(struct datadir *dir)

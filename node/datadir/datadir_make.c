@@ -109,7 +109,8 @@ static bool is_finished(const struct making *making, const struct position *end)
     struct identity wanted = making->identity;
     identity_restore(&wanted, end->seq, &end->digest);
     return identity_read(making->fd, &found) == STATUS_OK &&
-           identity_look(&found) != IDENTITY_COPIED && found.self.raft_id == wanted.self.raft_id &&
+           identity_look(making->fd, &found) != IDENTITY_COPIED &&
+           found.self.raft_id == wanted.self.raft_id &&
            digest_equal(&found.self.cluster_id, &wanted.self.cluster_id);
 }
 

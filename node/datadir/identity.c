@@ -134,12 +134,16 @@ enum status identity_read(int dir_fd, struct identity *identity)
     return status == STATUS_OK ? note_inode(dir_fd, &note_identity, &identity->found_at) : status;
 }
 
-enum identity_place identity_look(const struct identity *identity)
+enum identity_place identity_look(int dir_fd, const struct identity *identity)
 {
-    if (!inode_is_known(&identity->found_at)) {
+    struct inode now;
+    if (note_inode(dir_fd, &note_identity, &now) != STATUS_OK) {
+        now = identity->found_at; /* a failed read must not hide a copy */
+    }
+    if (!inode_is_known(&now)) {
         return IDENTITY_UNKNOWN;
     }
-    return inode_equal(&identity->found_at, &identity->place) ? IDENTITY_SAME : IDENTITY_COPIED;
+    return inode_equal(&now, &identity->place) ? IDENTITY_SAME : IDENTITY_COPIED;
 }
 
 bool identity_is_foreign(const char *data, char *error, size_t error_size)

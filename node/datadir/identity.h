@@ -55,7 +55,7 @@ enum identity_place {
     IDENTITY_UNKNOWN, /* the file system can not tell */
 };
 
-/* Did identity_read find the file where it was written? */
-enum identity_place identity_look(const struct identity *identity);
+/* Is the note, as it was read from this directory, still where it was written? */
+enum identity_place identity_look(int dir_fd, const struct identity *identity);
 
 #endif
