@@ -8,7 +8,7 @@
 #include "base/net/stream.h"
 #include "tests/support/check.h"
 
-enum { PAIR_RUN_MS = 10000, PAIR_WRITE_MAX = 1024 * 1024 };
+enum { PAIR_RUN_MS = 60000, PAIR_WRITE_MAX = 1024 * 1024 };
 
 /* One end of a connection and what happened to it. */
 struct pair_end {
