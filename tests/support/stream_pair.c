@@ -157,7 +157,7 @@ struct stream_options pair_options(struct pair *pair, struct pair_end *end)
     return (struct stream_options){.loop = &pair->loop,
                                    .write_bytes_max = PAIR_WRITE_MAX,
                                    .open_timeout_ms = 3000,
-                                   .user_timeout_ms = 2000,
+                                   .user_timeout_ms = PAIR_RUN_MS,
                                    .callbacks = end_callbacks,
                                    .data = end};
 }

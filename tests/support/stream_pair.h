@@ -8,7 +8,7 @@
 #include "base/net/stream.h"
 #include "tests/support/check.h"
 
-enum { PAIR_RUN_MS = 60000, PAIR_WRITE_MAX = 1024 * 1024 };
+enum { PAIR_RUN_MS = 60000, PAIR_WAKE_MS = 1000, PAIR_WRITE_MAX = 1024 * 1024 };
 
 /* One end of a connection and what happened to it. */
 struct pair_end {
@@ -74,12 +74,13 @@ void pair_close(struct pair *pair);
 void pair_on_alarm(uv_timer_t *timer);
 void pair_run_for(struct pair *pair, uint64_t time_ms);
 
-/* Runs the loop until the condition holds; fails after PAIR_RUN_MS. */
+/* Runs the loop until the condition holds; fails after PAIR_RUN_MS. The alarm repeats, because a
+ * timer can fulfill the condition just before the loop waits. */
 #define pair_run_until(pair, condition)                                                            \
     do {                                                                                           \
-        uv_timer_start(&(pair)->alarm, pair_on_alarm, PAIR_RUN_MS, 0);                             \
-        (pair)->alarmed = false;                                                                   \
-        while (!(condition) && !(pair)->alarmed) {                                                 \
+        uv_timer_start(&(pair)->alarm, pair_on_alarm, PAIR_WAKE_MS, PAIR_WAKE_MS);                 \
+        const uint64_t until_ms = uv_now(&(pair)->loop) + PAIR_RUN_MS;                             \
+        while (!(condition) && uv_now(&(pair)->loop) < until_ms) {                                 \
             uv_run(&(pair)->loop, UV_RUN_ONCE);                                                    \
         }                                                                                          \
         uv_timer_stop(&(pair)->alarm);                                                             \
