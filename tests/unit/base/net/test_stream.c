@@ -169,7 +169,7 @@ static void test_options_of_the_socket_are_set(void **state)
         assert_int_equal(getsockopt(file, SOL_SOCKET, SO_KEEPALIVE, &keepalive, &size), 0);
         assert_int_equal(getsockopt(file, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, &size), 0);
         assert_int_equal(keepalive, 1);
-        assert_int_equal(timeout_ms, 2000);
+        assert_int_equal(timeout_ms, pair->server_options.user_timeout_ms);
         found++;
     }
     assert_int_equal(found, 2);
