@@ -59,11 +59,28 @@ class Safety(unittest.TestCase):
                              "lost-payment")
 
     def test_a_forced_vote_excuses_only_what_no_running_node_had(self):
-        forced = checks.ForcedVote(6.0, absent={1}, kept=uuid.UUID(SECOND).bytes)
+        forced = checks.Loss("forced vote", 6.0, absent={1}, kept=uuid.UUID(SECOND).bytes)
         self.assertEqual(verdict([], forced=[forced]), ["forced vote"])
         for change in ({"absent": set()}, {"kept": uuid.UUID(FIRST).bytes}, {"time": 4.0}):
             self.assertEqual(verdict([], forced=[dataclasses.replace(forced, **change)]),
                              "lost-payment")
+
+    def test_a_rollback_excuses_only_the_payments_since_its_snapshots(self):
+        rollback = checks.Loss("rollback", 6.0, absent={1}, since=4.0)
+        self.assertEqual(verdict([], forced=[rollback]), ["rollback"])
+        for time in (3.0, 7.0):
+            self.assertEqual(verdict([], dataclasses.replace(ACK, time=time), forced=[rollback]),
+                             "lost-payment")
+
+    def test_a_second_quorums_payment_is_excused(self):
+        self.assertEqual(verdict([], dataclasses.replace(ACK, by_rival=True)), ["second quorum"])
+
+    def test_a_node_with_another_history_keeps_or_logs_its_payments(self):
+        acks, stored = [Ack(FIRST, 1, 2, 5.0), Ack(SECOND, 2, 2, 6.0)], uuid.UUID(FIRST).bytes
+        self.assertEqual(checks.unpreserved(acks, stored, b"", f"differs: id={FIRST}"), [FIRST])
+        self.assertEqual(checks.unpreserved(acks, stored, stored, ""), [])
+        self.assertEqual(checks.unpreserved(acks, stored, b"", f"discarding a log entry {FIRST}"),
+                         [])
 
     def test_only_a_faulty_leaders_own_response_is_excused(self):
         fault = Fault(1, "stale-ledger", 4.0)
@@ -166,6 +183,15 @@ def flush(name):
 
     def test_a_flushed_name_does_not_save_the_content(self):
         self.assertEqual(self.after("write('new', b'new'); flush('.')")["new"], b"")
+
+    def test_a_restored_volume_has_its_old_files_and_is_no_copy(self):
+        identity, snapshot = self.data / "identity", self.disk.root.with_name("snapshot")
+        before = self.after("write('identity', b'id'); flush('identity')")
+        inode = identity.stat().st_ino
+        disk.take_snapshot(self.data, snapshot)
+        self.after("write('old', b'one'); flush('old'); write('new', b'new'); flush('new')")
+        disk.restore_snapshot(snapshot, self.data)
+        self.assertEqual((self.contents(), identity.stat().st_ino), (before, inode))
 
     def test_damage_outlasts_a_power_cut(self):
         self.disk.damage(self.data / "old", 0, b"b")

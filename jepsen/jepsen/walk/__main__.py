@@ -7,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from . import plan
+from . import plan, strays
 from .backups import Backups
 from .checks import Failure
 from .ending import Ending
@@ -33,7 +33,7 @@ async def walk(world: World) -> None:
             await events.step()
         await Ending(world, payer, backups, operator).run()
     jobs = (world.watch(), world.watch_repairs(), world.join_new_disks(), payer.keep_paying(),
-            backups.serve(), operator.watch(), steps())
+            backups.serve(), operator.watch(), strays.watch(world), steps())
     done, _ = await asyncio.wait([asyncio.create_task(job) for job in jobs],
                                  return_when=asyncio.FIRST_COMPLETED)
     for task in done:
@@ -52,9 +52,9 @@ def main(seed: str, programs: str, store: str) -> None:
     except Failure as failure:
         reason = str(failure)
         world.note(f"FAILED: {reason}")
-    for node in world.machines:
+    for node in world.machines + world.formers:
         node.kill()
-    for node in world.machines:
+    for node in world.machines + world.formers:
         node.end_all()
     world.network.switch.close()
     if reason:

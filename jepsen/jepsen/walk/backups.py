@@ -1,4 +1,4 @@
-"""The backups of a walk. All runs add to one directory, which is copied after each run."""
+"""The backups of a walk. Each history has one directory, which is copied after each run."""
 
 import asyncio
 import dataclasses
@@ -19,44 +19,42 @@ class Copy:
     path: Path
     promised_seq: int
     suspect: bool  # it may end with records that only a faulty ledger has
+    began: float
 
 
 class Backups:
     def __init__(self, world: World, payer: Payer) -> None:
         self.world, self.payer = world, payer
-        self.directory = world.scratch / "backup"
         self.copies: list[Copy] = []
         self.wanted: asyncio.Queue[Machine] = asyncio.Queue(1)
         self.suspect = False
 
     async def serve(self) -> None:
         while True:
-            await self._take(await self.wanted.get())
+            if (node := await self.wanted.get()) not in self.world.strays:
+                await self._take(node)
             self.wanted.task_done()
 
     async def _take(self, node: Machine) -> tuple[int, str]:
         world, begin = self.world, self.world.now()
-        seq = max(ack.seq for ack in self.payer.acks if not ack.conditional)
-        status, output = await node.command("backup", "--to", self.directory)
+        seq = max((ack.seq for ack in world.new_acks()), default=0)
+        directory = world.scratch / f"backup-since-{world.went_on_at:.2f}"
+        status, output = await node.command("backup", "--to", directory)
         world.note(f"backup on {node}: status {status}: {output}")
         faulty = any(fault.node == node.number and fault.in_ledger and fault.end > begin
                      for fault in world.faults)
         if status < 0 and not faulty:
             raise Failure("backup-failed", f"on {node}, with signal {-status}: {output}")
         self.suspect = faulty or self.suspect and status != 0
-        if any(self.directory.glob("0*")):
+        if any(directory.glob("0*")):
             path = world.scratch / f"backup.{len(self.copies)}"
-            shutil.copytree(self.directory, path)
-            self.copies.append(Copy(path, seq if status == 0 else 0, self.suspect))
+            shutil.copytree(directory, path)
+            self.copies.append(Copy(path, seq if status == 0 else 0, self.suspect, begin))
         return status, output
 
     async def verify(self, node: Machine) -> None:
         """Completes the backup beside a sound node, and compares every restore with that node."""
         await self.wanted.join()
-        if self.world.abandoned():  # an expired wait may have given up records that were saved
-            self.directory, self.payer.acks = self.world.scratch / "fresh", self.payer.acks[-1:]
-            for copy in self.copies:
-                copy.suspect = True
         status, output = await self._take(node)
         if status == TRY_AGAIN and await self.world.until(lambda: self.payer.pay(node=node)):
             status, output = await self._take(node)
@@ -81,7 +79,7 @@ class Backups:
             raise Failure("restore-failed", f"of {copy.path.name}, with status {status}: {output}")
         self.world.counts["restore"] += 1
         seq, digest = re.findall(r"seq (\d+),.* digest ([0-9a-f]+)", output)[-1]
-        if copy.suspect:
+        if copy.suspect or copy.began < self.world.went_on_at:
             return
         live = await self.world.until(lambda: node.result("ledger.digest", {"at": int(seq)}))
         if live.get("digest") != digest or int(seq) < copy.promised_seq:

@@ -24,6 +24,7 @@ class Ack:
     term: int
     time: float
     conditional: bool = False  # whether stored rows could make the ledger refuse it
+    by_rival: bool = False  # a second quorum may have sent it, before it knew of the first
 
 
 @dataclasses.dataclass
@@ -47,19 +48,27 @@ class Fault:
 
 
 @dataclasses.dataclass
-class ForcedVote:
-    """The operator went on without absent nodes, which forced a vote or gave up a node's state."""
+class Loss:
+    """The cluster went on without absent nodes, perhaps from an older point."""
+    kind: str  # "forced vote" or "rollback"
     time: float
     absent: set[int]
-    kept: bytes  # the logs and ledgers of the other nodes
+    kept: bytes = b""  # the logs and ledgers of the other nodes
+    since: float = 0.0  # earlier payments must survive
 
     def loses(self, ack: Ack) -> bool:
-        return bool(self.absent) and ack.time <= self.time and \
+        return bool(self.absent) and self.since <= ack.time <= self.time and \
             uuid.UUID(ack.id).bytes not in self.kept
 
 
-def excuse(ack: Ack, faults: list[Fault], leaders: dict[int, int], confirmed: bool) -> str | None:
-    """Which of the two exceptions to safety covers the loss of this payment."""
+def excuse(ack: Ack, faults: list[Fault], leaders: dict[int, int], confirmed: bool,
+           losses: list[Loss]) -> str | None:
+    """Which exception to safety covers the loss of this payment."""
+    if ack.by_rival:
+        return "second quorum"
+    for loss in losses:
+        if loss.loses(ack):
+            return loss.kind
     for fault in faults:
         if fault.abandoned and uuid.UUID(ack.id).bytes in fault.dropped:
             return "expired wait"
@@ -70,7 +79,7 @@ def excuse(ack: Ack, faults: list[Fault], leaders: dict[int, int], confirmed: bo
 
 
 def safety(events: list[dict[str, Any]], acks: list[Ack], faults: list[Fault],
-           leaders: dict[int, int], confirmed: bool, forced: list[ForcedVote]) -> list[str]:
+           leaders: dict[int, int], confirmed: bool, losses: list[Loss]) -> list[str]:
     """Compares the posted payments with the responses. Returns the excused losses."""
     for field in ("id", "reference", "original"):
         counts = collections.Counter(event[field] for event in events if event.get(field))
@@ -87,13 +96,19 @@ def safety(events: list[dict[str, Any]], acks: list[Ack], faults: list[Fault],
     excused = []
     for ack in acks:
         if (ack.id, ack.seq, ack.term) not in posted:
-            reason = "forced vote" if any(one.loses(ack) for one in forced) else \
-                excuse(ack, faults, leaders, confirmed)
+            reason = excuse(ack, faults, leaders, confirmed, losses)
             if not reason:
                 raise Failure("lost-payment", f"{ack.id} was acknowledged at {ack.time:.2f} s with "
                               f"seq {ack.seq} in term {ack.term}, and is not in the history there")
             excused.append(reason)
     return excused
+
+
+def unpreserved(acks: list[Ack], before: bytes, after: bytes, log: str) -> list[str]:
+    """The payments that a node had, and has neither kept nor logged as unapplied entries."""
+    discarded = "".join(line for line in log.splitlines() if "discarding a log entry" in line)
+    return [ack.id for ack in acks if not ack.conditional and uuid.UUID(ack.id).bytes in before and
+            uuid.UUID(ack.id).bytes not in after and ack.id not in discarded]
 
 
 def is_silent(is_restricted: bool, status: dict[str, Any]) -> bool:

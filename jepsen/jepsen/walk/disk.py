@@ -45,6 +45,23 @@ def copy_over(source: Path, target: Path) -> None:
             shutil.copy2(path, target)
 
 
+def _copy_sparse(paths: list[Path], target: Path) -> None:
+    subprocess.run(["cp", "-a", "--sparse=always", *paths, target], check=True)
+
+
+def take_snapshot(data: Path, snapshot: Path) -> None:
+    shutil.rmtree(snapshot, ignore_errors=True)
+    _copy_sparse([data], snapshot)
+
+
+def restore_snapshot(snapshot: Path, data: Path) -> None:
+    """As on a restored volume, `identity` keeps its inode, so the node sees no copy."""
+    for path in list(data.iterdir()):
+        if path.name != "identity":
+            shutil.rmtree(path) if path.is_dir() else path.unlink()
+    _copy_sparse([path for path in snapshot.iterdir() if path.name != "identity"], data)
+
+
 class Disk:
     def __init__(self, root: Path, images: Path) -> None:
         self.root, self.images = root, images

@@ -2,7 +2,7 @@
 
 import asyncio
 import json
-import re
+import uuid
 
 from . import checks
 from .backups import Backups
@@ -15,44 +15,53 @@ from .world import PATIENCE_S, World
 
 OPERATOR_S = SHORT_WAIT_S + 2  # a short wait expires before the operator ends it
 SILENT_S = 30  # a report of committed entries can delay an election by 20 s
+NO_QUORUM_S = 20  # a status that has a command for a lost quorum names it by then
 
 
 class Ending:
     def __init__(self, world: World, payer: Payer, backups: Backups, operator: Operator) -> None:
         self.world, self.payer, self.backups, self.operator = world, payer, backups, operator
         self.help_at = 0.0  # when the operator next looks at a cluster that does not pay
-        self.upgrade_at = 0.0
+        self.helped_at = 0.0
+        self.needs_restore = False
         self.electing_since: dict[Machine, float] = {}
 
     def _begin(self, text: str) -> None:
         self.world.note(f"END: {text}")
         self.help_at = self.world.now() + OPERATOR_S
-        self.upgrade_at = self.world.unstarved_s + SILENT_S / 2
+        self.helped_at = self.world.unstarved_s
         self.electing_since = {}
 
     async def run(self) -> None:
         world = self.world
         self.payer.quiet = world.is_ending = True
         world.end(world.passing())
+        # Until a replacement is committed, the cluster cannot know which machine is meant.
+        world.shut_down([one for one in world.revived() if not world.is_superseded(one)])
         if (gone := world.gone) and gone in world.nodes:
             self._begin(f"a quorum must pay without {gone}")
             if not await world.until(lambda: self._quorum_pays(gone)):
                 raise await self._stuck("quorum-does-not-pay", f"{PATIENCE_S} s without {gone}")
             # Beside a faulty node, a lost disk would be a second fault, so the old one returns.
-            if not world.unrepaired() and not world.abandoned() and world.plan.seed % 2 and \
+            if not world.unrepaired() and not self._strays() and world.plan.seed % 2 and \
                     gone in world.nodes and gone not in world.moving and [gone] != world.core:
-                await world.replace(gone)
+                world.replace(gone)
         self._begin("the cluster must heal")
         world.end([one for one in world.disturbances if one.kind == "off"])
         if not await world.until(self._healed):
             unfinished = "".join(f", and an unfinished {name}"
                                  for name in self.operator.tasks.values())
             raise await self._stuck("no-healing", f"{PATIENCE_S} s with all nodes{unfinished}")
+        for node in world.strays:
+            world.require_preserved(node)
+        if self.needs_restore:
+            self._require_stored()
+            return
         sound = [node for node in world.nodes if not world.has_bad_ledger(node)]
         witness = min(sound, key=lambda node: node in world.old())
-        acks = list(self.payer.acks)
+        acks = list(world.acks)
         for reason in checks.safety(await self._history(witness), acks, world.faults,
-                                    world.leaders, world.plan.confirm_results, world.forced):
+                                    world.leaders, world.plan.confirm_results, world.losses):
             world.counts[f"excused by {reason}"] += 1
         world.counts["payment"] = len(acks)
         await self.backups.verify(witness)
@@ -80,31 +89,21 @@ class Ending:
         return {fault.node for fault in self.world.unrepaired() if fault.lost_vote} | \
             {node.number for node in (*self.world.rejoining, *self.world.stranded)}
 
-    def _may_proceed(self, problem: str, without: int, gone: Machine | None) -> bool:
+    def _strays(self) -> set[int]:
+        return {node.number for node in self.world.nodes if node in self.world.strays}
+
+    def _may_proceed(self, problem: str, without: int, absent: set[int]) -> bool:
         """Whether the fault model allows the wait that the status reports."""
         world, possible, voteless = self.world, self._possible_voters(), self._voteless()
-        if not gone:  # only the operator knows that the original of a copy does not run
+        if not absent:  # only the operator knows that the original of a copy does not run
             return without in voteless and bool(world.rejoining)
-        if checks.may_lack_quorum(possible, voteless | {gone.number}):
-            return without in voteless or world.machines[without - 1] not in world.present()
-        faults = [fault for fault in world.unrepaired() if fault.node != gone.number]
-        return without == gone.number and any(
-            checks.may_wait(problem, len(voters), faults, len(world.rejoining - {gone}))
-            for voters in possible)
-
-    async def _proceed(self, statuses: dict[Machine, Json], gone: Machine | None) -> bool:
-        for node, status in statuses.items():
-            for problem in status.get("problems", ()):
-                found = re.search(r"--without (\d+)", problem["text"])
-                if found and not problem.get("over") and problem["node"] in (0, node.number) and \
-                        self._may_proceed(problem["code"], int(found[1]), gone):
-                    self.world.counts["proceed"] += 1  # a node may act before the command exits
-                    outcome = await node.command("proceed", "--without", found[1])
-                    self.world.note(f"proceed without n{found[1]} on {node}: {outcome}")
-                    if outcome[0] == 0:
-                        return True
-                    self.world.counts["proceed"] -= 1
-        return False
+        if checks.may_lack_quorum(possible, voteless | absent):
+            return without in voteless | absent or \
+                world.machines[without - 1] not in world.present()
+        faults = [fault for fault in world.unrepaired() if fault.node not in absent]
+        silent = (absent | {node.number for node in world.rejoining}) - {without}
+        return without in absent and any(checks.may_wait(problem, len(voters), faults, len(silent))
+                                         for voters in possible)
 
     async def _require_named_waits(self, statuses: dict[Machine, Json]) -> None:
         now = self.world.unstarved_s
@@ -116,61 +115,62 @@ class Ending:
                 raise await self._stuck("silent-wait", f"{SILENT_S} s in which {node} withheld its "
                                         "vote and named no node")
 
-    async def _help(self, gone: Machine | None) -> None:
+    async def _help(self, absent: set[int]) -> None:
         """What the operator does about a cluster that does not pay."""
         world = self.world
         if world.now() < self.help_at:
             return
-        statuses = await self._statuses()
-        await self._require_named_waits(statuses)
-        # Release 0.4.0 can stall after a change of members, and cannot force a vote.
-        old = [node for node in world.old() if node in world.present() and
-               (world.changes or self._voteless()) and world.unstarved_s > self.upgrade_at]
-        pause_s = OPERATOR_S
+        await self._require_named_waits(await self._statuses())
         if copies := self.operator.unconfirmed():
             self.operator.confirm_late(copies[0])
-        elif old:
-            world.counts["upgrade to end a wait"] += 1
-            for node in old:
-                await world.upgrade(node)
-        elif not await self._proceed(statuses, gone):
-            pause_s = 1
-        self.help_at = world.now() + pause_s
+        elif not await self.operator.proceed(
+                lambda problem, without: self._may_proceed(problem, without, absent)):
+            self.help_at = world.now() + 1
+            return
+        self.help_at, self.helped_at = world.now() + OPERATOR_S, world.unstarved_s
 
-    async def _only_outdated_survivors(self, absent: set[int]) -> bool:
-        """Whether a disk is lost, and all remaining voters have missed the removal of a node that
-        once joined. They cannot tell that from a majority which pays elsewhere."""
-        world, voteless = self.world, self._voteless()
-        if not any(fault.kind == "lost-disk" for fault in world.unrepaired()) or \
-                not checks.may_lack_quorum(self._possible_voters(), absent | voteless):
-            return False
-        removed = world.joined - {node.number for node in world.nodes}
-        statuses = [await node.result("cluster.status") for node in world.core
-                    if node.number not in absent | voteless]
-        return all(any(row["votes"] and row["id"] in removed for row in status.get("nodes", ()))
-                   for status in statuses)
+    def _has_no_way_on(self, absent: set[int]) -> bool:
+        """Whether no quorum of intact voters may be left, and no status names a command."""
+        world = self.world
+        unfit = absent | self._voteless() | self._strays()
+        if self._strays():  # otherwise the released cases of `proceed` cover a faulty voter
+            unfit |= {fault.node for fault in world.unrepaired()}
+        return world.unstarved_s > self.helped_at + NO_QUORUM_S and \
+            checks.may_lack_quorum(self._possible_voters(), unfit)
+
+    def _require_stored(self) -> None:
+        """Without a quorum, the payments must still be on a disk that `restore` can use."""
+        world = self.world
+        world.counts["only restore is left"] += 1
+        stored = b"".join(node.stored() for node in world.nodes)
+        for ack in world.acks:
+            if uuid.UUID(ack.id).bytes not in stored and not checks.excuse(
+                    ack, world.faults, world.leaders, world.plan.confirm_results, world.losses):
+                raise Failure("lost-payment", f"{ack.id} is on no node's disk")
 
     async def _quorum_pays(self, gone: Machine) -> bool:
         world = self.world
         if await self.payer.pay():
             return True
         absent = {node.number for node in (gone, *world.stranded)}
-        if checks.may_lack_quorum(self._possible_voters(), absent) or \
-                await self._only_outdated_survivors(absent):
+        if checks.may_lack_quorum(self._possible_voters(), absent) or self._has_no_way_on(absent):
             world.note(f"no quorum may be left without the nodes {sorted(absent)}")
             world.counts["no quorum left"] += 1
             return True
-        await self._help(gone)
+        await self._help(absent | self._strays())
         return False
 
     async def _healed(self) -> bool:
         world = self.world
         ack = await self.payer.pay()
         if not ack:
-            await self._help(None)
-            return False
-        while world.stranded:
-            await world.replace(world.stranded.pop())
+            absent = self._strays()
+            await self._help(absent)
+            self.needs_restore = bool(absent) and self._has_no_way_on(absent)
+            return self.needs_restore
+        self.helped_at = world.unstarved_s
+        for node in set(world.stranded) & set(world.nodes) - set(world.moving):
+            world.replace(node)
         status, size = await world.leader().result("cluster.status"), len(world.nodes)
         if self.operator.tasks or (status.get("members"), status.get("spare")) != (size, size // 2):
             return False

@@ -9,12 +9,12 @@ from collections.abc import Awaitable, Callable
 from . import files
 from .backups import Backups
 from .machine import Machine
-from .payer import Payer
-from .plan import STEPS
+from .payer import TRY_S, Payer
+from .plan import SCENARIOS, STEPS
 from .runbooks import Operator
+from .scenarios import Scenarios
 from .world import WATCH_S, World
 
-TRY_S = 2.5  # how long an event tries to get a payment through
 AIM_S = 12  # how long an event waits for a change of members; a replacement begins after 5 s
 AIM_POLL_S = 0.01
 SLOW_MS = 50
@@ -32,6 +32,8 @@ class Events:
     def __init__(self, world: World, payer: Payer, backups: Backups, operator: Operator) -> None:
         self.world, self.payer, self.backups, self.operator = world, payer, backups, operator
         self.rng = random.Random()
+        self.scenarios = Scenarios(world, payer, operator)
+        self.planned = world.plan.scenario
         self.swapped_at = 0.0
         self.has_missed = False  # the last aim saw no change, so the next would only wait too
 
@@ -41,7 +43,7 @@ class Events:
         spare, size = world.spare(), len(world.nodes)
         faults = [fault.kind for fault in world.unrepaired()]
         fault = bool(self._may_fail(world.present()))
-        second_disk = not world.abandoned() and len(world.core) == 5 and faults == ["lost-disk"]
+        second_disk = len(world.core) == 5 and faults == ["lost-disk"]
         fresh_fault = faults and world.faults[-1].begin > self.swapped_at
         may_change = not operator.is_changing()
         return {
@@ -59,15 +61,23 @@ class Events:
             self.shrink: (may_change and bool(self._may_stay())) * (5 if size == 5 else 0.7),
             self.change_address: may_change * 0.7, self.move: 0.7,
             self.confirm_move: bool(operator.unconfirmed()) * (8 if spare < 0 else 0.3),
-            self.aim: 3 * (spare >= 0 and self._expects_change() and not self.has_missed)}
+            self.aim: 3 * (spare >= 0 and self._expects_change() and not self.has_missed),
+            self.revive: 3 * bool(self._may_return()),
+            self.replace_stranded: 8 * bool(world.stranded and spare >= 0 and not faults),
+            self.scenario: 0.5 * (world.went_on_at > 0 and self.scenarios.may_begin())}
+
+    def _may_return(self) -> list[Machine]:
+        """Nodes of the previous release do not reject a former machine."""
+        world = self.world
+        return [] if world.old() else [one for one in world.formers if not one.process]
 
     def _may_fail(self, nodes: list[Machine], faults: int = 0) -> list[Machine]:
         """Those that may become the faulty node. A sole voter has no peer with its data."""
         world = self.world
-        if world.abandoned() or len(world.unrepaired()) > faults:
+        if len(world.unrepaired()) > faults:
             return []
         return [node for node in nodes if node in world.nodes and [node] != world.core and
-                node not in world.moving + world.unjoined and node is not world.gone]
+                node not in (*world.moving, *world.unjoined, *world.strays, world.gone)]
 
     def _may_be_wrong(self) -> list[Machine]:
         """The nodes with a movable clock, if they stay a minority."""
@@ -79,12 +89,12 @@ class Events:
     def _may_stay(self) -> list[list[Machine]]:
         """The smaller clusters in which the present faults are still inside the model."""
         world, size = self.world, len(self.world.nodes) - 2
-        if size < 1 or len(world.unrepaired()) > 1 or world.abandoned():
+        if size < 1 or len(world.unrepaired()) > 1:
             return []
-        # Release 0.4.0 can lose a payment while it grows from one node.
         return [list(nodes) for nodes in itertools.combinations(world.nodes, size)
                 if sum(world.has(node, "clock") for node in nodes) <= size // 2 and
-                (size > 1 or not (world.is_faulty(nodes[0]) or nodes[0] in world.old()))]
+                not any(node in world.strays for node in nodes) and
+                (size > 1 or not world.is_faulty(nodes[0]))]
 
     def _expects_change(self) -> bool:
         world = self.world
@@ -101,12 +111,18 @@ class Events:
         # Later steps often end a stall by chance, so the last one favors changes of members.
         if world.step == STEPS - 1:
             weights |= {event: 12 * weights[event] for event in (self.lose_disk, self.aim)}
+        # These would often keep the planned scenario from ever beginning.
+        if self.planned and not world.old() and world.step < STEPS // 2:
+            weights |= {self.shrink: 0, self.stale_ledger: 0, self.corrupt_ledger: 0}
         event, = self.rng.choices(list(weights), list(weights.values()))
+        if self.planned and world.step >= world.plan.scenario_at and self.scenarios.may_begin():
+            event = self.scenario
         if world.step == world.plan.leaves_at and not world.gone and len(world.nodes) > 1:
             event = self.leave
         world.note(f"STEP {world.step}: {event.__name__}; the last leader is {world.leader()}")
         self.payer.quiet = True
         await event()
+        await self.scenarios.meet_if_due()
         self.payer.quiet = False
         world.end([one for one in world.disturbances if one.until <= world.step])
         await asyncio.sleep(gap_s)
@@ -131,21 +147,10 @@ class Events:
         return self.rng.choice((out + back, out + back, out + back, out, back, out[:1] + back[:1]))
 
     def _fell(self, nodes: list[Machine], power: bool, steps: Callable[[], int]) -> None:
-        """Kills the nodes at the same moment, or cuts their power."""
-        world = self.world
-        for node in nodes:
-            node.kill()
-        for node in nodes:
-            world.disturb("off" if power else "down", node, steps())
-            node.reap()
-            node.disk.stall.unlink(missing_ok=True)
-            if power and (lost := node.cut_power(self.rng)):
-                world.counts["unflushed loss"] += 1
-                world.note(f"{node} loses {'; '.join(lost)}")
+        self.world.fell(nodes, power, steps, self.rng)
 
     def _drop(self, node: Machine, count: int) -> None:
-        if node not in self.world.old() and self._may_fail([node]) and \
-                (dropped := files.drop_writes(node.disk, node.raft, count)):
+        if self._may_fail([node]) and (dropped := files.drop_writes(node.disk, node.raft, count)):
             self.world.add_fault(node, "dropped-writes", f"{len(dropped)} bytes", dropped)
 
     async def _crash(self, node: Machine, dropped_writes: int = 0) -> None:
@@ -176,6 +181,9 @@ class Events:
                 if rng.random() < tear_chance and files.tear(one.disk, one.raft):
                     world.counts["torn write"] += 1
                     world.note(f"{one} has a torn write")
+        for former in self._may_return():
+            if not together and world.has(world.successor(former), "off") and rng.random() < 0.5:
+                world.revive(former, self._steps())
         # An operator who sees a machine fail may move its data to another one.
         if rng.random() < (0.4 if dropped_writes else 0.1):
             self._move(late[1:])
@@ -241,10 +249,27 @@ class Events:
         for node in self.rng.sample(world.present(), count):
             held = await world.halt(node, self.rng.random() < 0.5)
             held.until = world.step + self.rng.choice((2, 3, 4))
-        for _ in range(world.plan.trailing + 2):
-            if not await world.until(self.payer.pay, TRY_S):
-                return
-        await asyncio.sleep(min(world.plan.snapshot_s, TRY_S))
+        await self.payer.pass_snapshot(world.present())
+
+    async def revive(self) -> None:
+        """A replaced or removed machine boots, beside its successor or instead of it."""
+        world, former = self.world, self.rng.choice(self._may_return())
+        node, steps = world.successor(former), self._steps()
+        if node in world.nodes and (node.host == former.host or self.rng.random() < 0.3):
+            self._fell([node], True, lambda: steps)
+        stays = world.is_superseded(former) and self.rng.random() < 0.5
+        world.revive(former, math.inf if stays else steps)
+
+    async def replace_stranded(self) -> None:
+        world = self.world
+        if await world.until(self.payer.pay, TRY_S):
+            for node in [node for node in world.stranded
+                         if node in world.nodes and node not in world.moving]:
+                self.operator.replace(node, new_address=self.rng.random() < 0.5)
+
+    async def scenario(self) -> None:
+        if await self.scenarios.run(self.planned or self.rng.choice(SCENARIOS)):
+            self.planned = None
 
     async def recover(self) -> None:
         """Ends the troubles of one node early."""
@@ -309,12 +334,12 @@ class Events:
     async def drop_writes(self) -> None:
         world = self.world
         await world.until(self.payer.pay, TRY_S)
-        if nodes := [node for node in self._may_fail(world.present()) if node not in world.old()]:
+        if nodes := self._may_fail(world.present()):
             await self._crash(self.rng.choice(nodes), self.rng.choice((1, 1, 1, 2, 3)))
 
     async def lose_disk(self) -> None:
         if nodes := self._may_fail(self.world.running(), faults=1):
-            await self.world.replace(self._node(nodes))
+            self.operator.replace(self._node(nodes), new_address=self.operator.rng.random() < 0.5)
             if self.rng.random() < 0.8:
                 await self.aim()
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import copy
 import ctypes
 import json
 import os
@@ -16,6 +17,7 @@ from typing import IO, Any
 
 from .. import net, tools
 from ..clock import Clock
+from . import files
 from .checks import Failure
 from .disk import Disk
 
@@ -42,7 +44,16 @@ class Machine:
     def __init__(self, number: int, store: Path, scratch: Path, program: Path, clock: bool) -> None:
         self.number, self.program = number, program
         self.peer_port, self.client_port = PEER_PORT, CLIENT_PORT
-        home = scratch / f"n{number}"
+        self.name = f"n{number}"
+        self.host = number  # its place in the network
+        self.clock = Clock(scratch / f"clock{number}") if clock else None
+        self._store, self._scratch = store, scratch
+        self._generation = 0
+        self._equip()
+
+    def _equip(self) -> None:
+        self._generation += 1
+        home = self._scratch / f"{self}.{self._generation}"
         self.config, self.boot_id = home / "cluster.conf", home / "boot_id"
         self.data = home / "disk" / "data"
         self.other_data = self.data.with_name("other")  # the other disk of a move
@@ -51,7 +62,7 @@ class Machine:
         self.data.parent.mkdir(parents=True)
         self._mount(0, DISK_BYTES)
         self.disk = Disk(self.data.parent, home / "flushed")
-        self.clock = Clock(home / "clock") if clock else None
+        self.has_voted = False  # with this disk
         self.commands: list[subprocess.Popen[bytes]] = []
         self.listed_at_start = 0  # the nodes in its configuration when the process began
         # What the process has logged:
@@ -62,14 +73,27 @@ class Machine:
         self.stopping = False
         self.paused = False
         self.start_at = 0.0  # the earliest time for the next start
-        self.log = (store / f"n{number}.log").open("ab", buffering=0)
-        self._reader = (store / f"n{number}.log").open("rb", buffering=0)
+        self.log_path = self._store / f"{home.name}.log"
+        self.log = self.log_path.open("ab", buffering=0)
+        self._reader = self.log_path.open("rb", buffering=0)
         self._unread = b""
         self.last_line = ""
         self._boot()
 
     def __repr__(self) -> str:
-        return f"n{self.number}"
+        return self.name
+
+    def renew(self) -> "Machine":
+        """Becomes an empty machine. Returns the former one, with the disk and the processes."""
+        former = copy.copy(self)
+        former.name, former.clock = self.log_path.stem, None
+        self._equip()
+        return former
+
+    def stored(self) -> bytes:
+        """The bytes of its log and ledger."""
+        with self.frozen():
+            return files.stored(self.raft, self.ledger)
 
     def _mount(self, flags: int, size: int) -> None:
         _checked(LIBC.mount(b"tmpfs", bytes(self.data.parent), b"tmpfs", flags,
@@ -109,7 +133,7 @@ class Machine:
         self.client_port += 1
 
     def _enter(self) -> None:
-        _checked(LIBC.setns(os.open(f"/run/netns/{self}", os.O_RDONLY), net.CLONE_NEWNET))
+        _checked(LIBC.setns(os.open(f"/run/netns/n{self.host}", os.O_RDONLY), net.CLONE_NEWNET))
         _checked(LIBC.unshare(CLONE_NEWNS))
         _checked(LIBC.mount(bytes(self.boot_id), b"/proc/sys/kernel/random/boot_id", None,
                             MS_BIND, None))
@@ -202,7 +226,7 @@ class Machine:
     async def call(self, method: str, params: Json | None = None, seconds: float = CALL_S) -> Json:
         """The JSON-RPC response, or {} if none came."""
         body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": params or {}})
-        host, port = net.address(self.number), self.client_port
+        host, port = net.address(self.host), self.client_port
         try:
             async with asyncio.timeout(seconds):
                 reader, writer = await asyncio.open_connection(host, port)

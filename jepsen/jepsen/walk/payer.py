@@ -6,10 +6,11 @@ import uuid
 
 from .checks import LIMIT, LIMITED, Ack, Failure
 from .machine import Json, Machine
-from .world import World
+from .world import WATCH_S, World
 
 PAUSE_S = 0.3
 PAY_S = 1.0
+TRY_S = 2.5  # how long an event tries to get a payment through
 HOLD_S = 86400  # longer than any clock is wrong
 KINDS = ("plain", "plain", "order", "same-order", "retry", "hold", "release")
 
@@ -18,7 +19,6 @@ class Payer:
     def __init__(self, world: World) -> None:
         self.world = world
         self.rng = random.Random(f"payments {world.plan.seed}")
-        self.acks: list[Ack] = []
         self.posted: dict[str, Json] = {}  # the last acknowledged request of each kind
         self.open_hold: Json = {}  # is resent until its outcome is known, so it can be released
         self.quiet = False  # while an event sends its own payments
@@ -59,6 +59,7 @@ class Payer:
         return fresh | ({"reference": f"order {fresh['id'][:13]}"} if kind == "order" else {})
 
     async def _send(self, kind: str, params: Json, node: Machine) -> Ack | None:
+        by_rival = self.world.may_pay_apart(node)
         reply = await node.call("payment.create", params, PAY_S)
         result = reply.get("result")
         error = reply.get("error", {}).get("data", {"code": "no response"})
@@ -68,10 +69,12 @@ class Payer:
         self.world.note(f"    pay {kind} {params['id']} at {node}: {outcome}")
         if not result:
             return None
+        ack = Ack(params["id"], result["seq"], result["term"], self.world.now(),
+                  conditional=kind not in ("plain", "order"),
+                  by_rival=by_rival or self.world.may_pay_apart(node))
         self.posted[kind] = params
-        self.acks.append(Ack(params["id"], result["seq"], result["term"], self.world.now(),
-                             conditional=kind not in ("plain", "order")))
-        return self.acks[-1]
+        self.world.acks.append(ack)
+        return ack
 
     async def pay(self, kind: str = "plain", node: Machine | None = None) -> Ack | None:
         """One attempt, by default at the leader."""
@@ -80,9 +83,24 @@ class Payer:
                         self.rng.choice(world.present() or world.nodes))
         return await self._send(kind, self._request(kind), node)
 
+    async def pass_snapshot(self, nodes: list[Machine], margin: int = 2) -> None:
+        """Pays until these nodes have discarded their present log entries, and `margin` more."""
+        world = self.world
+        for _ in range(world.plan.trailing + margin):
+            if not nodes or not await world.until(lambda: self.pay(node=nodes[0]), TRY_S):
+                return
+        before = {path for node in nodes for path in node.raft.glob("snapshot-*")}
+        await self.pay(node=nodes[0])
+
+        async def have_snapshots() -> bool:
+            return all(set(node.raft.glob("snapshot-*")) - before for node in nodes)
+        if await world.until(have_snapshots, world.plan.snapshot_s + 0.5, WATCH_S):
+            world.counts["lag past a snapshot"] += 1
+
     async def keep_paying(self) -> None:
         while True:
             await asyncio.sleep(PAUSE_S)
-            nodes = [node for node in self.world.running() if not node.paused]
+            nodes = [node for node in self.world.running() + self.world.revived()
+                     if not node.paused]
             if nodes and not self.quiet:
                 await self.pay(self.rng.choice(KINDS), self.rng.choice(nodes))

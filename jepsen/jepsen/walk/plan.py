@@ -5,6 +5,8 @@ import random
 
 STEPS = 14
 MACHINES = 5
+HOSTS = 2 * MACHINES  # each node has two addresses, so that a successor can get another one
+SCENARIOS = ("split", "roll_back", "drop_and_proceed", "drop_and_revive")
 SHORT_WAIT_S = 3
 ENDLESS_WAIT = 0  # so that a needless wait is a failure
 
@@ -21,6 +23,8 @@ class Plan:
     snapshot_s: int
     trailing: int
     wrong_clocks: list[int]  # the nodes whose clocks may be moved
+    scenario: str | None
+    scenario_at: int  # its earliest step
 
 
 def draw(seed: int) -> Plan:
@@ -28,10 +32,15 @@ def draw(seed: int) -> Plan:
     nodes = rng.choice((1, 3, 3, 5))
     numbers = range(1, max(nodes, 3) + 1)
     is_mixed = rng.random() < 0.2 and nodes > 1
-    return Plan(
+    plan = Plan(
         seed, nodes, confirm_results=rng.random() < 0.5,
         old=sorted(rng.sample(numbers, rng.randrange(1, nodes))) if is_mixed else [],
         round_trip_ms=rng.choice((0, 0, 10, 40)),
         leaves_at=rng.randrange(STEPS // 2, STEPS) if rng.random() < 0.4 else None,
         peer_wait_s=rng.choice((SHORT_WAIT_S, ENDLESS_WAIT)), snapshot_s=rng.choice((1, 1, 2, 5)),
-        trailing=rng.choice((1, 4, 8)), wrong_clocks=rng.sample(numbers, len(numbers) // 2))
+        trailing=rng.choice((1, 4, 8)), wrong_clocks=rng.sample(numbers, len(numbers) // 2),
+        scenario=rng.choice(SCENARIOS) if rng.random() < 0.5 else None,
+        scenario_at=rng.randrange(STEPS // 3))
+    if plan.scenario:  # it waits for snapshots
+        plan.snapshot_s = min(plan.snapshot_s, 2)
+    return plan

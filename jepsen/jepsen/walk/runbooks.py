@@ -3,7 +3,8 @@
 import asyncio
 import math
 import random
-from collections.abc import Coroutine
+import re
+from collections.abc import Callable, Coroutine
 
 from . import disk
 from .checks import Failure
@@ -84,6 +85,7 @@ class Operator:
         world = self.world
         world.note(f"the operator removes {leaving}")
         world.core = [node for node in world.nodes if node not in leaving]
+        world.had_sole_voter |= len(world.core) == 1
         self.change = self._begin(f"shrink {len(world.nodes)} to {len(world.core)}",
                                   self._shrink(leaving))
 
@@ -99,6 +101,28 @@ class Operator:
             world.counts["revoke"] += 1
             world.site.revoke(leaving)
             await self._distribute()
+
+    def replace(self, node: Machine, new_address: bool, keeps_running: bool = False) -> None:
+        new_address = new_address and not self.is_changing()
+        self.world.replace(node, new_address, keeps_running)
+        if new_address:
+            self.change = self._begin("replacement at a new address", self._distribute_later())
+
+    async def proceed(self, is_allowed: Callable[[str, int], bool]) -> bool:
+        """Runs the command if a status names it, for a problem and a node that are allowed."""
+        world = self.world
+        for node in [node for node in world.present() if node not in world.strays]:
+            for problem in (await node.result("cluster.status")).get("problems", ()):
+                found = re.search(r"--without (\d+)", problem["text"])
+                if found and not problem.get("over") and problem["node"] in (0, node.number) and \
+                        is_allowed(problem["code"], int(found[1])):
+                    world.counts["proceed"] += 1  # a node may act before the command exits
+                    outcome = await node.command("proceed", "--without", found[1])
+                    world.note(f"proceed without n{found[1]} on {node}: {outcome}")
+                    if outcome[0] == 0:
+                        return True
+                    world.counts["proceed"] -= 1
+        return False
 
     def change_address(self, node: Machine) -> None:
         self.world.note(f"the operator changes the address of {node}")
@@ -145,7 +169,7 @@ class Operator:
         world, waiting = self.world, list(self.world.nodes)
         while waiting:
             await asyncio.sleep(WATCH_S)
-            for node in [node for node in waiting if not world.has(node, "off")][:1]:
+            for node in [node for node in waiting if not world.has(node, "off", "far")][:1]:
                 world.note(f"{node} gets the configuration")
                 waiting.remove(node)
                 world.site.install(node)

@@ -43,8 +43,8 @@ class Site:
             'cluster = "walk"', f'data = "{node.data}"', "workers = 1", "map_mb = 64",
             "insecure_open = true", "request_timeout_ms = 1500", "disk_reserve_mb = 16",
             "log_requests = 0", f"confirm_results = {str(plan.confirm_results).lower()}",
-            *(f'node {one.number} {{ peer = "{net.address(one.number)}:{one.peer_port}"  '
-              f'client = "{net.address(one.number)}:{one.client_port}" }}'
+            *(f'node {one.number} {{ peer = "{net.address(one.host)}:{one.peer_port}"  '
+              f'client = "{net.address(one.host)}:{one.client_port}" }}'
               for one in sorted({node, *self.listed}, key=lambda one: one.number)),
             'tls { ca = "ca.pem"  cert = "node{id}.pem"  key = "node{id}.key" }',
             "raft {", "heartbeat_ms = 60", "election_timeout_ms = 500",

@@ -15,10 +15,10 @@ from pathlib import Path
 from typing import TypeVar
 
 from .. import net
-from . import disk, files
-from .checks import Failure, Fault, ForcedVote
+from . import checks, disk
+from .checks import Ack, Failure, Fault, Loss
 from .machine import BAD_DATA, Machine
-from .plan import MACHINES, Plan
+from .plan import HOSTS, MACHINES, Plan
 from .site import Site
 
 WATCH_S = 0.1
@@ -28,10 +28,11 @@ ASK_S = 0.3
 RESTART_S = 1.0
 RECONNECT_S = 2.0  # a node that was disturbed still counts as unreachable for so long
 PATIENCE_S = 90  # for whatever must happen; the product's longest pause is a minute
+MEETING_S = 10  # for so long two quorums that reach each other may both acknowledge
 RESTARTED_STATUSES = (74, 75)
 KEEPS_LOST_PAYMENTS, BAD_CONFIG = 76, 78
 RECOVERY_MARKERS = ("doubt", "needs-state", "replay", "damaged")
-ABSENCES = ("down", "off", "paused", "cut", "full")
+ABSENCES = ("down", "off", "paused", "cut", "far", "full")  # "far": at a site that is cut off
 CHANGE_LINE = r"node (\d) (is being added|is receiving the log|has caught up|is being removed)"
 
 T = TypeVar("T")
@@ -39,11 +40,17 @@ T = TypeVar("T")
 
 @dataclasses.dataclass(eq=False)
 class Disturbance:
-    kind: str  # one of ABSENCES, "slow" or "clock"
+    kind: str  # one of ABSENCES, "slow", "clock", or "revived" for a former machine
     node: Machine
     until: float  # the step that ends it
     links: tuple[tuple[int, int], ...] = ()
     amount: int = 0  # milliseconds of delay or clock offset, or free bytes
+
+
+def _between_hosts(link: tuple[int, int]) -> set[tuple[int, int]]:
+    """A link between two nodes is disturbed at all their addresses."""
+    return {(link[0] + source, link[1] + target)
+            for source in (0, MACHINES) for target in (0, MACHINES)}
 
 
 class World:
@@ -57,14 +64,20 @@ class World:
         self.disturbances: list[Disturbance] = []
         self.disturbed_at: dict[int, float] = {}
         self.faults: list[Fault] = []
-        self.forced: list[ForcedVote] = []
+        self.acks: list[Ack] = []
+        self.losses: list[Loss] = []
+        self.went_on_at = 0.0  # the last time that the cluster may have given up payments
+        self.strays: dict[Machine, bytes] = {}  # may have another history: what they had stored
+        self.rivals: set[Machine] = set()  # strays that may have a quorum of their own
+        self.apart_at = 0.0  # the last time that rivals may not have reached the others
+        self.formers: list[Machine] = []  # replaced and removed machines, with their disks
+        self.contested: set[Machine] = set()  # the former machine ran before they had its vote
         self.leaders: dict[int, int] = {}  # by term
         self.gone: Machine | None = None
         self.unjoined: list[Machine] = []
-        self.joined: set[int] = set()  # have had another Raft id than that of `format`
-        self.stranded: list[Machine] = []  # exited with entries that an expired wait gave up
+        self.stranded: list[Machine] = []  # strays that have exited, and must be replaced
         self.counts: collections.Counter[str] = collections.Counter()
-        self.network = net.Network(MACHINES, plan.seed, plan.round_trip_ms)
+        self.network = net.Network(HOSTS, plan.seed, plan.round_trip_ms)
         self.release = programs / "payledgerd"
         self.machines = [
             Machine(number, store, scratch,
@@ -72,6 +85,7 @@ class World:
                     number in plan.wrong_clocks) for number in range(1, MACHINES + 1)]
         self.nodes = self.machines[:plan.nodes]  # with those that are being added or removed
         self.core = list(self.nodes)  # without them
+        self.had_sole_voter = plan.nodes == 1
         self.leaving: set[Machine] = set()  # were named in `cluster.remove`
         self.removed: list[Machine] = []  # still run, until they learn of their removal
         self.moving: list[Machine] = []  # the operator works on their data
@@ -107,7 +121,19 @@ class World:
         return [node for node in self.nodes if node.process and not node.stopping]
 
     def present(self) -> list[Machine]:
-        return [node for node in self.running() if not self.has(node, *ABSENCES)]
+        return [node for node in self.running()
+                if not self.has(node, *ABSENCES) and node not in self.rivals]
+
+    def revived(self) -> list[Machine]:
+        return [former for former in self.formers if self.has(former, "revived")]
+
+    def successor(self, former: Machine) -> Machine:
+        return self.machines[former.number - 1]
+
+    def is_superseded(self, former: Machine) -> bool:
+        """Whether its replacement or removal is certainly committed."""
+        node = self.successor(former)
+        return node.has_voted or node not in self.nodes
 
     def spare(self) -> int:
         """How many more nodes may be absent. During a change of members this is an estimate."""
@@ -134,9 +160,37 @@ class World:
                    (not node.ledger.exists() or node.ledger.stat().st_ino == fault.inode)
                    for fault in self.unrepaired())
 
-    def abandoned(self) -> set[int]:
-        return {number for numbers in (*(fault.abandoned for fault in self.faults),
-                                       *(one.absent for one in self.forced)) for number in numbers}
+    def leave_behind(self, nodes: list[Machine], are_rivals: bool = False) -> None:
+        """The cluster goes on without these machines, perhaps from an older point."""
+        self.note(f"the cluster leaves {nodes} behind{' as rivals' if are_rivals else ''}")
+        self.went_on_at, self.apart_at = self.now(), self.unstarved_s
+        for node in nodes:
+            self.strays[node] = b"" if node in self.nodes and self.is_faulty(node) else \
+                node.stored()
+        self.rivals.update(nodes if are_rivals else ())
+
+    def may_pay_apart(self, node: Machine) -> bool:
+        return node in self.rivals and self.unstarved_s - self.apart_at < MEETING_S and \
+            (self.had_sole_voter or any(one.process for one in self.rivals - {node}))
+
+    def new_acks(self) -> list[Ack]:
+        """The payments that the present history certainly has."""
+        return [ack for ack in self.acks
+                if ack.time > self.went_on_at and not ack.conditional and not ack.by_rival]
+
+    def require_preserved(self, node: Machine) -> None:
+        with node.frozen():
+            kept = [path.read_bytes() for pattern in ("ledger.kept-*/data.mdb", "raft.old/[0o]*")
+                    for path in node.data.glob(pattern)]
+            lost = checks.unpreserved(self.acks, self.strays[node], node.stored() + b"".join(kept),
+                                      node.log_path.read_text(errors="replace"))
+        if lost:
+            raise Failure("not-preserved", f"{node} has discarded the payments {lost}")
+
+    def forget_stray(self, node: Machine) -> None:
+        self.require_preserved(node)
+        del self.strays[node]
+        self.rivals.discard(node)
 
     def add_fault(self, node: Machine, kind: str, text: str, dropped: bytes = b"",
                   after_damage: bytes = b"") -> None:
@@ -156,11 +210,14 @@ class World:
         return one
 
     def end(self, ending: list[Disturbance]) -> None:
+        self._end(ending)
+        self.supervise()
+
+    def _end(self, ending: list[Disturbance]) -> None:
         for one in ending:
             self.disturbances.remove(one)
             self.note(f"{one.node} no longer {one.kind}")
             self._apply(one)
-        self.supervise()
 
     def _apply(self, changed: Disturbance) -> None:
         node = changed.node
@@ -174,15 +231,52 @@ class World:
             node.clock.shift(amount or 0)
         elif changed.kind == "slow":
             for link in changed.links:
-                self.network.quality(*link, delay_ms=max(
-                    (one.amount for one in self.disturbances
-                     if one.kind == "slow" and link in one.links), default=0))
-        elif changed.kind in ("cut", "off"):
-            off = {one.node.number for one in self.disturbances if one.kind == "off"}
-            self.network.set_cuts(
-                {link for one in self.disturbances if one.kind == "cut" for link in one.links} |
-                {link for link in itertools.permutations(range(1, MACHINES + 1), 2)
-                 if off & set(link)})
+                delay_ms = max((one.amount for one in self.disturbances
+                                if one.kind == "slow" and link in one.links), default=0)
+                for hosts in _between_hosts(link):
+                    self.network.quality(*hosts, delay_ms=delay_ms)
+        elif changed.kind in ("cut", "off", "far", "revived"):
+            if changed.kind == "revived" and amount is None:
+                node.cut_power(random.Random(self.step))
+            self._connect()
+
+    def _connect(self) -> None:
+        sites = {node.host: self.has(node, "far") for node in self.machines + self.revived()
+                 if not self.has(node, "off")}
+        self.network.set_cuts(
+            {hosts for one in self.disturbances if one.kind == "cut" for link in one.links
+             for hosts in _between_hosts(link)} |
+            {(source, target) for source, target in itertools.permutations(range(1, HOSTS + 1), 2)
+             if source not in sites or sites[source] != sites.get(target)})
+
+    def fell(self, nodes: list[Machine], power: bool, steps: Callable[[], float],
+             rng: random.Random) -> list[Disturbance]:
+        """Kills the nodes at the same moment, or cuts their power."""
+        held = []
+        for node in nodes:
+            node.kill()
+        for node in nodes:
+            held.append(self.disturb("off" if power else "down", node, steps()))
+            node.reap()
+            node.disk.stall.unlink(missing_ok=True)
+            if power and (lost := node.cut_power(rng)):
+                self.counts["unflushed loss"] += 1
+                self.note(f"{node} loses {'; '.join(lost)}")
+        return held
+
+    def revive(self, former: Machine, steps: float) -> None:
+        """It runs until that step, until it exits, or until its successor needs the address."""
+        self.shut_down([other for other in self.revived() if other.host == former.host])
+        node = self.successor(former)
+        if not self.is_superseded(former):
+            self.contested.add(node)
+        self.counts["revived after its removal" if node not in self.nodes else
+                    "revived instead" if self.has(node, "off") else "revived beside"] += 1
+        self.apart_at = self.unstarved_s
+        self.disturb("revived", former, steps)
+
+    def shut_down(self, formers: list[Machine]) -> None:
+        self._end([one for one in self.disturbances if one.node in formers])
 
     async def halt(self, node: Machine, clean: bool) -> Disturbance:
         """Ends the process. The node stays down until the caller ends the disturbance."""
@@ -206,25 +300,41 @@ class World:
         node.program = self.release
         self.end([held])
 
-    async def replace(self, node: Machine) -> None:
-        """Gives the node a new, empty disk, as the runbook says."""
+    def replace(self, node: Machine, new_address: bool = False,
+                keeps_running: bool = False) -> None:
+        """Gives the node a new, empty machine, as the runbook says."""
         if node in self.unjoined:
             return
-        held = await self.halt(node, clean=False)
-        self.add_fault(node, "lost-disk", "replaced with join")
-        self._discard_data(node)
+        former = self._renew(node, keeps_running)
+        self.add_fault(node, "lost-disk", f"{former} is replaced with join")
         self.unjoined.append(node)
-        self.end([held])
+        if new_address:
+            node.host = (node.host + MACHINES - 1) % HOSTS + 1
+        if keeps_running:
+            for one in self.disturbances:
+                one.node = former if one.node is node and one.kind == "far" else one.node
+            self.revive(former, math.inf)
+        self._connect()
 
-    def _discard_data(self, node: Machine) -> None:
-        node.end_all()
+    def _renew(self, node: Machine, keeps_running: bool = False) -> Machine:
+        """A faulty machine never returns, because it could be a second faulty node by then. Nor
+        does one that asks to become a member, because nothing tells it from a successor."""
         self._free_disk(node)
+        if not keeps_running:
+            node.cut_power(random.Random(self.step))
+            node.new_lines()
+        former = node.renew()
+        if former.has_voted and not self.is_faulty(node) and \
+                node not in (*self.copies, *self.rejoining):
+            self.formers.append(former)
+        if node in self.strays:
+            self.strays[former] = self.strays.pop(node)
+        self.rivals = {former if one is node else one for one in self.rivals}
+        self.stranded = [one for one in self.stranded if one is not node]
         self.copies.pop(node, None)
         self.rejoining.discard(node)
-        if node.data.exists():
-            shutil.move(node.data, self.scratch / f"{node}-until-{self.now():.3f}")
-        shutil.rmtree(node.other_data, ignore_errors=True)
-        node.cut_power(random.Random(0))
+        self.contested.discard(node)
+        return former
 
     def _free_disk(self, node: Machine) -> None:
         self.disturbances = [one for one in self.disturbances
@@ -255,6 +365,7 @@ class World:
             return
         self.nodes.remove(node)
         self.removed.append(node)
+        node.has_voted &= node not in (*self.copies, *self.rejoining)
         self.copies.pop(node, None)
         self.rejoining.discard(node)
         if not may_run or self.is_faulty(node) or node in self.unjoined + self.stranded:
@@ -263,10 +374,10 @@ class World:
     def switch_off(self, node: Machine) -> None:
         """Takes a machine that is no member out of service."""
         self.note(f"{node} is out of service")
-        self._discard_data(node)
-        node.new_lines()
+        if node in self.removed:
+            self._renew(node)
         node.program = self.release
-        for nodes in (self.removed, self.unjoined, self.stranded):
+        for nodes in (self.removed, self.unjoined):
             if node in nodes:
                 nodes.remove(node)
         for fault in self.unrepaired():
@@ -288,7 +399,6 @@ class World:
         self.note(f"join on {node}: status {status}")
         if status == 0:
             self.unjoined.remove(node)
-            self.joined.add(node.number)
         elif status in RESTARTED_STATUSES:
             await asyncio.sleep(ASK_S)
         else:
@@ -299,6 +409,12 @@ class World:
         for node in self.machines:
             if not node.process or self.has(node, *ABSENCES, "slow"):
                 self.disturbed_at[node.number] = self.unstarved_s
+                if node in self.nodes and node not in self.stranded:
+                    self.apart_at = self.unstarved_s
+            elif node in self.core and not self.is_faulty(node):
+                node.has_voted = True
+        for former in self.revived():
+            self._supervise_former(former)
         for node in self.nodes + self.removed:
             status = node.process.poll() if node.process else None
             for line in node.new_lines():
@@ -311,6 +427,26 @@ class World:
                     and node not in self.stranded + self.unjoined and self.now() >= node.start_at:
                 self.note(f"{node} starts")
                 node.start()
+
+    def _supervise_former(self, former: Machine) -> None:
+        node = self.successor(former)
+        status = former.process.poll() if former.process else None
+        for line in former.new_lines():
+            former.is_removed |= "this node was removed" in line
+            if "Assertion" in line:
+                raise Failure("assertion", f"{former}: {line}")
+        if status is not None:
+            self.note(f"{former} exited with status {status}")
+            if status not in (KEEPS_LOST_PAYMENTS, BAD_CONFIG) and \
+                    not (status in (0, BAD_DATA) and former.is_removed):
+                raise Failure("node-exited", f"{former}, with status {status}: {former.last_line}")
+            self.shut_down([former])
+        elif node.host == former.host and node in self.nodes + self.removed and \
+                not self.has(node, "off"):
+            self.shut_down([former])
+        elif not former.process:
+            self.note(f"{former} starts")
+            former.start()
 
     def _read(self, node: Machine, line: str) -> None:
         own = [fault for fault in self.unrepaired() if fault.node == node.number]
@@ -331,7 +467,7 @@ class World:
             raise Failure("assertion", f"{node}: {line}")
         elif "differs from the majority's" in line or "ledger's file is corrupt" in line:
             self.counts["outvoted" if "majority" in line else "corruption found"] += 1
-            if not bad_ledger and node.number not in self.abandoned():
+            if not bad_ledger and node not in self.strays:
                 raise Failure("sound-node-outvoted", f"{node}: {line}")
         elif "the transferred ledger is intact" in line:
             self.counts["state transfer"] += 1
@@ -340,7 +476,6 @@ class World:
                 fault.dropped += fault.after_damage
                 fault.resumed = True
         elif "rejoins as a new member" in line:
-            self.joined.add(node.number)
             for fault in own:
                 fault.lost_vote |= not fault.in_ledger
             if self.copies.pop(node, None) is not None:
@@ -363,16 +498,20 @@ class World:
             for fault in own:
                 if fault.dropped and int(found[1]) in absent:
                     fault.abandoned |= absent
+                    self.leave_behind([one for one in self.nodes + self.removed
+                                       if one.number in absent])
 
     def _go_on(self, has_gap: Machine | None = None) -> None:
         """Records what the running nodes have. A log after a gap in the state is of no use."""
         kept = b""
         for node in self.present():
             with node.frozen():
-                kept += node.ledger.read_bytes() if node is has_gap else \
-                    files.stored(node.raft, node.ledger)
-        absent = {node.number for node in self.nodes if self.has(node, "off")}
-        self.forced.append(ForcedVote(self.now(), absent, kept))
+                kept += node.ledger.read_bytes() if node is has_gap else node.stored()
+        absent = [node for node in self.nodes if self.has(node, "off", "far")]
+        self.losses.append(Loss("forced vote", self.now(), {node.number for node in absent}, kept))
+        if absent:
+            formers = [former for former in self.formers if not self.is_superseded(former)]
+            self.leave_behind(absent + formers, are_rivals=not has_gap)
 
     def _exited(self, node: Machine, status: int) -> None:
         self.note(f"{node} exited with status {status}")
@@ -386,10 +525,24 @@ class World:
                 node.listed_at_start < len(self.site.listed):
             self.counts["configuration on request"] += 1
             self.site.install(node)
-        elif status == KEEPS_LOST_PAYMENTS and node.number in self.abandoned():
+        elif status in (0, BAD_DATA) and node.is_removed and node in self.contested:
+            self.counts["replacement undone"] += 1
+            self.replace(node)
+        elif status == KEEPS_LOST_PAYMENTS and node in self.strays or \
+                status == BAD_CONFIG and node in self.rivals:
+            self.counts["stray exited"] += 1
             self.stranded.append(node)
+        elif status == BAD_CONFIG and "sole voter" in node.last_line and \
+                (rivals := [one for one in self.rivals if one.process]):
+            self.counts["sole voter met a rival"] += 1
+            self.shut_down([one for one in rivals if one in self.formers])
+            for one in set(rivals) - set(self.formers):
+                one.end_all()
+                self.stranded.append(one)
         # A process that has only just begun has no handler for the signal to reload.
-        elif status in (*RESTARTED_STATUSES, -signal.SIGHUP) or \
+        # libraft's shutdown over conflicting entries is no disk error, and a restart repeats it.
+        elif status in (*RESTARTED_STATUSES, -signal.SIGHUP) and \
+                "conflicting terms" not in node.last_line or \
                 status < 0 and self.has_bad_ledger(node):
             node.start_at = self.now() + RESTART_S
         else:
@@ -425,4 +578,5 @@ class World:
                 elif rows[node.number]["seq"] > fault.sound_at_seq:
                     self.supervise()
                     fault.end = self.now()
+                    self.contested.discard(node)
                     self.note(f"{node} is repaired")
