@@ -5,6 +5,8 @@
 #include "consensus/raft/flow.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
+#include "base/system/log.h"
 #include "consensus/raft/internal.h"
 
 #include <stdlib.h>
@@ -84,7 +86,8 @@ static struct flow_peer *flow_peer_of(struct flow *flow, raft_id id)
         if (peer->id == id) {
             return peer;
         }
-        if (peer->queued == 0 && (idle == NULL || peer->sent_ms < idle->sent_ms)) {
+        if (peer->queued == 0 &&
+            (idle == NULL || (peer->id == 0 && idle->id != 0) || peer->sent_ms < idle->sent_ms)) {
             idle = peer;
         }
     }
@@ -92,6 +95,41 @@ static struct flow_peer *flow_peer_of(struct flow *flow, raft_id id)
         *idle = (struct flow_peer){.id = id};
     }
     return idle;
+}
+
+/*
+ * raft never lowers a follower's match index, and sends no entries up to it. A follower that has
+ * lost those entries would never get them, and only a new term resets the index. A rejection may
+ * just be outdated, so the follower has an election timeout to reach the index again.
+ */
+void flow_hear(struct flow *flow, struct raft *raft, struct raft_message *message)
+{
+    struct raft_append_entries_result *result = &message->append_entries_result;
+    raft_index match = 0;
+    if (message->type != RAFT_APPEND_ENTRIES_RESULT || raft->state != RAFT_LEADER ||
+        result->term != raft->current_term ||
+        raft_match_index(raft, message->server_id, &match) != 0) {
+        return;
+    }
+    struct flow_peer *peer = flow_peer_of(flow, message->server_id);
+    if (peer == NULL || MUTANT("match-index-kept")) {
+        return;
+    }
+    const uint64_t now_ms = raft->io->time(raft->io);
+    const bool is_rejected = result->rejected != 0;
+    if (result->last_log_index >= match && (!is_rejected || result->rejected > match)) {
+        peer->short_term = is_rejected ? peer->short_term : 0;
+    } else if (peer->short_term != result->term) {
+        /* A success proves no loss: a follower reports index 0 while it stores a snapshot. */
+        peer->short_term = is_rejected ? result->term : 0;
+        peer->short_ms = now_ms;
+    } else if (now_ms - peer->short_ms >= raft->election_timeout) {
+        log_warn("raft",
+                 "node %u has lost entries that it acknowledged, up to index=%llu: stepping down, "
+                 "so that the next leader sends them again. Check that node's disk",
+                 consensus_number(message->server_id), match);
+        result->term++;
+    }
 }
 
 static int flow_pass(struct flow *flow, struct raft_io *io, struct raft_io_send *request,

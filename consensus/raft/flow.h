@@ -13,13 +13,15 @@
 #include "consensus/transport/transport.h"
 
 struct flow_peer {
-    raft_id id;       /* 0: a free place */
-    raft_term term;   /* the range below was sent in this term */
-    uint32_t epoch;   /* ... and over this connection (transport_epoch) */
-    raft_index from;  /* entries after this index ... */
-    raft_index to;    /* ... up to this one */
-    uint64_t sent_ms; /* when the last of them were given to raft's stream */
-    uint64_t queued;  /* bytes that raft's stream has not taken */
+    raft_id id;           /* 0: a free place */
+    raft_term term;       /* the range below was sent in this term */
+    uint32_t epoch;       /* ... and over this connection (transport_epoch) */
+    raft_index from;      /* entries after this index ... */
+    raft_index to;        /* ... up to this one */
+    uint64_t sent_ms;     /* when the last of them were given to raft's stream */
+    uint64_t queued;      /* bytes that raft's stream has not taken */
+    raft_term short_term; /* in this term it lacks entries that it has acknowledged; 0: none */
+    uint64_t short_ms;    /* ... since this time */
 };
 
 struct flow {
@@ -40,6 +42,10 @@ void flow_install(struct flow *flow, struct raft_io *io, struct transport *trans
 
 /* Answers the requests that were dropped. From the loop, outside of raft's calls. */
 void flow_answer(struct flow *flow);
+
+/* Before raft gets a message: makes a leader step down if a follower has lost acknowledged entries.
+ */
+void flow_hear(struct flow *flow, struct raft *raft, struct raft_message *message);
 
 /* Were the entries up to `index` sent to this member in this term? */
 bool flow_has_sent(const struct flow *flow, raft_id id, raft_term term, raft_index index);

@@ -369,6 +369,7 @@ void guard_recv(struct raft_io *io, struct raft_message *message)
     }
     message_check_handed(message, raft, &guard->handed_ms, &guard->handed_to);
     failover_hear(consensus_of(io), message);
+    flow_hear(&consensus_of(io)->flow, guard->raft, message);
     /* raft keeps the former leader's id when a vote moves a follower to a new term. */
     raft_term term = message_leader_term(message);
     if (term >= guard->heard_term && term != 0) {

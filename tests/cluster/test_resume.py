@@ -8,6 +8,7 @@ from harness import case
 from health import all_spare
 from lmdb_pages import committed, ledger_path
 from membership import add_nodes, join
+from proxy import proxied
 from raft_files import (Ledger, batches, closed_segments, flip, open_segment, overwrite, raft_dir,
                         reseal)
 from waits import proceed, reported_wait
@@ -57,6 +58,35 @@ async def a_leader_that_kept_running_refills_a_faulty_log_in_a_bare_quorum(run):
         ledger.cluster.start(2)
         await resumes(ledger)
         await ledger.stop()
+
+
+@case(120, slow=True)
+async def a_log_that_resumed_under_an_unheard_leader_catches_up(run):
+    async with proxied(run) as (cluster, proxies):
+        await cluster.lead(1)
+        client = await run.client(cluster, 1)
+        book = await Book.make(client)
+        ledger = Ledger(run, cluster, book, await book.customer(client))
+        await ledger.stop(2)
+        file = pathlib.Path(ledger_path(cluster, 2))
+        before = file.read_bytes()
+        cluster.start(2, config=f"{cluster.dir}/2.conf")
+        await ledger.pay(3)
+        await cluster.wait_equal()
+        await committed(cluster, 2)
+        cluster.kill(2)
+        file.write_bytes(before)
+        segment = open_segment(cluster, 2)
+        overwrite(segment, 0, bytes(batches(segment)[-1][2]))
+        cluster.start(2, config=f"{cluster.dir}/2.conf")
+        await ledger.logged(2, "once reached")
+        for link in ((1, 2), (2, 1)):
+            await proxies[link].close()
+        await ledger.logged(2, "resuming with a log")
+        for link in ((1, 2), (2, 1)):
+            await proxies[link].start()
+        await ledger.check()
+        await all_spare(cluster)
 
 
 @case(120, slow=True)

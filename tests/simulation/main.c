@@ -217,7 +217,7 @@ static const char *const HELP =
     "                   one-wrong-clock, old-copy, old-machine,\n"
     "                   old-and-away, new-disk, approvals, round-trips,\n"
     "                   deep-pipeline, dead-leader, false-alarms, torn-tail,\n"
-    "                   lost-promotion, cut-off-holder, unsent-promotion,\n"
+    "                   lost-promotion, cut-off-holder, unheard-leader, unsent-promotion,\n"
     "                   unheard-promotion, half-lost, lost-removal, outdated-voters\n"
     "  --joins          disks are replaced as well, and two nodes leave and return\n"
     "  --mandates       an agent pays as well, while mandates and rules come and go\n"

@@ -398,6 +398,7 @@ static const struct scenario {
                  {"torn-tail", 3, short_logs_torn_tail},
                  {"lost-promotion", 3, short_logs_lost_promotion},
                  {"cut-off-holder", 5, short_logs_cut_off_holder},
+                 {"unheard-leader", 3, short_logs_unheard_leader},
                  {"unsent-promotion", 3, resizes_unsent_promotion},
                  {"unheard-promotion", 3, resizes_unheard_promotion},
                  {"half-lost", 3, resizes_half_lost},

@@ -1,5 +1,6 @@
 #include "tests/simulation/short_logs.h"
 
+#include "node/recovery/recovery.h"
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/steps.h"
@@ -133,4 +134,49 @@ void short_logs_cut_off_holder(struct dice *dice)
     pay_for(leader_of(rest), 2);
     wire_heal();
     revive(away);
+}
+
+/*
+ * A follower drops acknowledged entries, and resumes because it does not hear the leader. It must
+ * catch up when the link returns, also if the leader then needs it for a quorum.
+ */
+void short_logs_unheard_leader(struct dice *dice)
+{
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].config.snapshot_bytes = RAFT_SNAPSHOT_BYTES;
+    }
+    struct process *leader = begin();
+    struct process *faulty = other_than(bit(leader));
+    uint64_t written = 0;
+    do {
+        pay_for(leader, 1);
+        written = ledger_written(faulty->node->ledger).index;
+    } while (consensus_acknowledged_end(leader->consensus, faulty->raft_id).index <= written);
+    process_end(faulty, DEATH_KILL);
+    disk_cut(&faulty->disk, written);
+    faulty->rotten = true;
+    revive(faulty);
+    pass(500 * MILLISECONDS);
+    wire_cut(leader->place, faulty->place, true);
+    wire_cut(faulty->place, leader->place, true);
+    for (uint32_t waited_s = 0; !told_takes_part(faulty->node); waited_s++) {
+        if (waited_s == WAIT_S) {
+            world_fail("scenario: node %u does not resume", faulty->id);
+        }
+        pass(1 * SECONDS);
+    }
+    wire_heal();
+    pass(200 * MILLISECONDS);
+    uint32_t away = 0;
+    for (uint32_t i = dice_chance(dice, 50) ? processes_count / 2 : 0; i > 0; i--) {
+        away |= bit(other_than(away | bit(leader) | bit(faulty)));
+    }
+    set_group(away, false);
+    const uint64_t seq = oracle_seq();
+    pass(WAIT_S * SECONDS);
+    if (!process_serves(faulty) || ledger_position(faulty->node->ledger).seq < seq) {
+        world_fail("scenario: node %u does not catch up", faulty->id);
+    }
+    set_group(away, true);
+    pay_for(leader_of(ALL), 2);
 }
