@@ -5,6 +5,7 @@
 #include "cli/console/list.h"
 #include "cli/console/point.h"
 #include "cli/console/table.h"
+#include "cli/rpc/scrape.h"
 #include "ledger/model/types.h"
 
 #include <string.h>
@@ -335,6 +336,29 @@ static void status_ask_others(struct console *console, struct reply *reply)
     }
 }
 
+/* To its peers, a starting node is only unreachable. Its own client port says what it waits for. */
+static void status_starting(const struct console *console, const struct value *status)
+{
+    for (uint32_t i = 0; i < console->options.nodes_count && console->options.nodes_count > 1;
+         i++) {
+        char address[ADDRESS_TEXT_BYTES];
+        address_format(console->options.nodes[i].host, console->options.nodes[i].port, address);
+        bool lacks_node = false;
+        bool is_up = false;
+        for (const struct value *node = value_first(member(status, "nodes")); node != NULL;
+             node = value_next(node)) {
+            const bool reachable = member_boolean(node, "reachable");
+            lacks_node = lacks_node || !reachable;
+            is_up =
+                is_up || (reachable && text_equal(member_text(node, "client"), text_of(address)));
+        }
+        char text[CLIENT_REASON_BYTES_MAX];
+        if (lacks_node && !is_up && scrape_unready(&console->options, i, text, sizeof(text))) {
+            (void)fprintf(console->out, "%s: %s\n", address, text);
+        }
+    }
+}
+
 enum client_exit status_run(struct console *console)
 {
     struct json_writer writer = console_params(console);
@@ -359,6 +383,7 @@ enum client_exit status_run(struct console *console)
         table_deinit(&table);
         status_backup(console, reply.result);
         status_level(console, reply.result);
+        status_starting(console, reply.result);
     }
     return status_problems(console, reply.result, false) ? CLIENT_REFUSED : CLIENT_DONE;
 }

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "cli/rpc/scrape.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -18,6 +19,7 @@
 /* How the newest attempt at a node ended. */
 struct tried {
     bool refused;     /* nobody listens there */
+    bool unanswered;  /* it closed the last connection without a response */
     char reason[400]; /* empty: not tried */
 };
 
@@ -74,6 +76,17 @@ static bool caller_refused_by_all(const struct caller *caller)
     return true;
 }
 
+/* A starting node answers only probes, so its /readyz has the real reason. */
+static void caller_probe(struct caller *caller)
+{
+    for (uint32_t i = 0; i < caller->options.nodes_count; i++) {
+        struct tried *tried = &caller->tried[i];
+        if (tried->unanswered) {
+            (void)scrape_unready(&caller->options, i, tried->reason, sizeof(tried->reason));
+        }
+    }
+}
+
 /* Who waits for long is told once for what. */
 static void caller_notice(struct caller *caller)
 {
@@ -82,6 +95,7 @@ static void caller_notice(struct caller *caller)
     if (out == NULL) {
         return;
     }
+    caller_probe(caller);
     const uint32_t limit_ms =
         caller_refused_by_all(caller) ? caller->options.refused_ms : caller->options.timeout_ms;
     const char *reason = caller_reason(caller);
@@ -106,6 +120,7 @@ static void on_open(struct connection *connection, void *data)
     struct caller *caller = data;
     assert(caller->connection == connection);
     caller->connection_open = true;
+    caller->tried[caller->node].unanswered = false;
 }
 
 /* An array answers an array, as a whole: it has no id of its own. */
@@ -156,6 +171,7 @@ static void on_close(struct connection *connection, void *data, const char *reas
     caller_note(caller, "%s", reason);
     caller->tried[caller->node].refused =
         !caller->connection_open && strcmp(reason, uv_strerror(UV_ECONNREFUSED)) == 0;
+    caller->tried[caller->node].unanswered = connection_is_unanswered(connection);
     caller->key_unknown = connection_key_unknown(connection);
     caller->connection = NULL;
     caller->connection_open = false;
@@ -441,6 +457,7 @@ static enum call_end caller_settle(struct caller *caller, bool many, const char 
         *reply = caller->reply;
         return CALL_REFUSED;
     }
+    caller_probe(caller);
     *reply = (struct reply){.result = NULL};
     return caller->doubtful ? CALL_UNKNOWN : CALL_UNREACHABLE;
 }

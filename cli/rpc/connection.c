@@ -23,6 +23,7 @@ struct connection {
     char path[CONNECTION_PATH_BYTES + sizeof("/v1")];
     char reason[256]; /* what we know better than the stream */
     bool tls;
+    bool asked; /* the handshake was sent */
     bool heard; /* a byte came */
     bool open;
     struct connection_callbacks callbacks;
@@ -67,6 +68,7 @@ static void on_stream_open(struct stream *stream, void *data)
     struct connection *connection = data;
     assert(!connection->open);
     (void)stream;
+    connection->asked = true;
     websocket_request_write(&connection->out, connection->address, connection->path,
                             connection->key);
     if (connection_flush(connection) != STATUS_OK) {
@@ -274,6 +276,11 @@ enum status connection_open(struct connection **opened, const struct connection_
 bool connection_key_unknown(const struct connection *connection)
 {
     return connection->key_unknown;
+}
+
+bool connection_is_unanswered(const struct connection *connection)
+{
+    return connection->asked && !connection->heard;
 }
 
 enum status connection_send(struct connection *connection, struct text message)

@@ -41,6 +41,9 @@ enum status MUST_CHECK connection_open(struct connection **connection,
 /* The node said that nobody has the key, or that it was ended. */
 bool connection_key_unknown(const struct connection *connection);
 
+/* The handshake was sent, and no byte came back. A starting node closes a connection that way. */
+bool connection_is_unanswered(const struct connection *connection);
+
 /* Queues one text message. STATUS_FULL, STATUS_CLOSED, STATUS_AGAIN: not open yet. */
 enum status MUST_CHECK connection_send(struct connection *connection, struct text message);
 

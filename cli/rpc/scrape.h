@@ -1,5 +1,5 @@
 /*
- * One GET over HTTP: a node's /metrics.
+ * One GET over HTTP: a node's /metrics or /readyz.
  */
 #ifndef CLIENT_SCRAPE_H
 #define CLIENT_SCRAPE_H
@@ -12,5 +12,8 @@
  */
 enum status MUST_CHECK scrape_metrics(const struct client_options *client, uint32_t index,
                                       uint32_t timeout_ms, struct buffer *body);
+
+/* Does /readyz of node `index` say "not ready: ..."? If so, `text` gets that line. */
+bool scrape_unready(const struct client_options *client, uint32_t index, char *text, size_t size);
 
 #endif

@@ -58,7 +58,8 @@ static void on_data(struct stream *stream, void *data, const uint8_t *bytes, siz
         return;
     }
     const uint16_t said = status == STATUS_OK ? http_message(asking->http)->status : 0;
-    if (said == 200 || (said == 401 && asking->ask->json.size > 0)) {
+    const uint16_t expected = asking->ask->expected != 0 ? asking->ask->expected : 200;
+    if (said == expected || (said == 401 && asking->ask->json.size > 0)) {
         const struct text body = http_message(asking->http)->body;
         write_bytes(asking->body, body.data, body.size);
         asking->status = asking->body->failed ? STATUS_NO_MEMORY : STATUS_OK;

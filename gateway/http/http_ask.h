@@ -13,14 +13,15 @@ struct http_ask {
     const char *ca_path; /* NULL with tls: the node's certificate is not verified */
     uint32_t timeout_ms; /* of all together */
     const char *path;
-    const char *key;  /* to log in with; NULL or "": none */
-    struct text json; /* POST with this body; empty: GET */
+    const char *key;   /* to log in with; NULL or "": none */
+    struct text json;  /* POST with this body; empty: GET */
+    uint16_t expected; /* the HTTP status; 0: 200 */
 };
 
 /*
- * Appends the body of the answer. STATUS_TIMEOUT; STATUS_PROTOCOL where its status is not 200 (or
- * 401, whose JSON says what is wrong with the key);
- * STATUS_TLS, STATUS_NETWORK, STATUS_CLOSED, STATUS_NO_MEMORY.
+ * Appends the body of the answer. STATUS_TIMEOUT; STATUS_PROTOCOL where its status is not as
+ * expected (or 401, whose JSON says what is wrong with the key); STATUS_TLS, STATUS_NETWORK,
+ * STATUS_CLOSED, STATUS_NO_MEMORY.
  */
 enum status MUST_CHECK http_ask(const struct http_ask *ask, struct buffer *body);
 

@@ -34,6 +34,11 @@ def first_payment(payledger):
     assert "posted: bank to shop" in payledger("pay", "bank", "shop", "19.99 EUR")
 
 
+def copy_by_file(volume):
+    volume.rename(f"{volume}.old")
+    execute(["cp", "-a", f"{volume}.old", volume])
+
+
 class Compose(Engine):
     services = yaml.safe_load((DEPLOY / "compose.yaml").read_text())["services"]
 
@@ -90,6 +95,15 @@ async def compose_pays_and_replaces_a_volume(run):
         assert "has all up to" in compose.inside(2, "payledgerd", "backup", *config, "2", "--to",
                                                  "/backup")
         compose.inside(2, "mktemp", "--directory")  # as payledgerd missing does
+
+        for number in NODES:
+            await compose.stop(number)
+        for number in NODES:
+            copy_by_file(compose.dir / f"data{number}")
+            moved = compose.container(f"node{number}", "moved", *config, str(number))
+            assert "is now the data directory" in compose.run(moved)
+        compose.up(*NODES)
+        await whole(payledger)
 
         await compose.stop(3)
         shutil.rmtree(compose.dir / "data3")
@@ -171,6 +185,14 @@ class Kubernetes(Engine):
         job = yaml.safe_load(text.replace("NUMBER", str(number)))
         return self.run(self.container(job["spec"]["template"]["spec"], {}))
 
+    def moved(self, number):
+        """The manual's Job. No pod exists, so it must not ask for that pod's machine."""
+        page = Path(TREE, "docs/operations/containers.md").read_text()
+        script = re.search(r'sed "(s/COMMAND/moved/.*)" job', page)[1].replace("$n", str(number))
+        job = yaml.safe_load(execute(["sed", script, DEPLOY / "kubernetes/job.yaml.in"]))
+        assert "affinity" not in job["spec"]["template"]["spec"]
+        return self.run(self.container(job["spec"]["template"]["spec"], {}))
+
     def backup(self, number):
         one, = backup_pod(number)["containers"]
         assert one["command"] == ["kubectl", "exec", f"payledger-{number}", "--container",
@@ -206,15 +228,32 @@ async def kubernetes_pays_moves_and_replaces_a_volume(run):
         kube.name_pods()
         await kube.passes("readinessProbe", *NODES)
 
-        def forwarded(*args):
+        def forwarded(*args, status=0):
             """kubectl port-forward connects from the pod's loopback."""
             return execute([*kube.networks[1][0], run.binary("payledger"), "--node",
-                            "127.0.0.1:2346", "--ca", kube.dir / "pki/ca.pem", *args],
+                            "127.0.0.1:2346", "--ca", kube.dir / "pki/ca.pem", *args], status,
                            env={"HOME": kube.dir, "PATH": os.environ["PATH"]})
         forwarded("access", "close")
         first_payment(forwarded)
         backups = [re.search(r"has all up to seq (\d+)", kube.backup(number)) for number in NODES]
         kube.exec(1, kube.pod(1), "mktemp", "--directory")  # as payledgerd missing does
+
+        # All volumes are copied, and pod 1 starts before `moved`.
+        for number in NODES:
+            await kube.stop(number)
+            copy_by_file(kube.dir / f"data-payledger-{number}")
+        kube.start(1, kube.pod(1))
+
+        async def names_moved():
+            return "payledgerd moved" in forwarded("status", "--timeout", "500", status=4)
+        await wait_until("status to name the command", 20, names_moved)
+        await kube.stop(1)
+        for number in NODES:
+            assert "is now the data directory" in kube.moved(number)
+        for number in NODES:
+            kube.start(number, kube.pod(number))
+        kube.name_pods()
+        await whole(forwarded)
 
         # Pod 2 gets a new address, and pod 3 the one that pod 2 had.
         former = kube.networks[2]

@@ -13,7 +13,10 @@ from book import Book
 from cluster import slow, wait_until
 from harness import case
 from node_logs import said
+from rollback import rest
 from state_transfer import Weight, caught_up, prepared, slow_links, with_proxies
+
+UNREACHABLE_STATUS = 4
 
 
 async def waits_for(cluster, number, pattern):
@@ -28,6 +31,14 @@ async def waits_for(cluster, number, pattern):
     return found
 
 
+async def status_of(cluster, *numbers, timeout="500"):
+    options = ["--ca", f"{cluster.pki}/ca.pem"] if cluster.tls else []
+    for number in numbers:
+        options += ["--node", f"127.0.0.1:{cluster.nodes[number].client_port}"]
+    return await asyncio.to_thread(cluster.tool, "status", "--timeout", timeout, *options,
+                                   check=False)
+
+
 async def reloads_and_stops(cluster, number, pattern):
     """systemd passes a reload on only after READY=1."""
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as supervisor:
@@ -36,6 +47,12 @@ async def reloads_and_stops(cluster, number, pattern):
         cluster.start(number, env={"NOTIFY_SOCKET": supervisor.getsockname()})
         await waits_for(cluster, number, pattern)
         assert await asyncio.to_thread(supervisor.recv, 100) == b"READY=1"
+
+    async def shown():
+        done = await status_of(cluster, number)
+        assert re.search(f"not ready: .*{pattern}", done.stderr) and "TLS" not in done.stderr, done
+        return done.returncode == UNREACHABLE_STATUS
+    await wait_until("status to show the reason", 5, shown)
     before = served_certificate(cluster, number)
     cluster.tool("pki", "renew", "--dir", cluster.pki)
     cluster.signal(number, signal.SIGHUP)
@@ -70,6 +87,29 @@ async def while_it_waits_for_moved(run):
     os.rename(cluster.data_dir(1), cluster.data_dir(1) + ".old")
     shutil.copytree(cluster.data_dir(1) + ".old", cluster.data_dir(1))
     await reloads_and_stops(cluster, 1, "payledgerd moved")
+
+
+@case(60)
+async def status_names_moved_until_all_copies_are_confirmed(run):
+    cluster = await run.started()
+    await rest(cluster, *cluster.nodes)
+    for folder in map(cluster.data_dir, cluster.nodes):
+        os.rename(folder, folder + ".old")
+        shutil.copytree(folder + ".old", folder)
+    cluster.start()
+    for number in cluster.nodes:
+        await waits_for(cluster, number, "payledgerd moved")
+    assert (await status_of(cluster, 1, 2, 3)).stderr.count("payledgerd moved") >= 3
+    await rest(cluster, 1)
+    cluster.vouch(1, check=True)
+    cluster.start(1)
+    done = await status_of(cluster, 1, 2, timeout="15000")
+    assert f":{cluster.nodes[2].client_port}: not ready: waiting for" in done.stdout, done
+    await rest(cluster, 2, 3)
+    for number in (2, 3):
+        cluster.vouch(number, check=True)
+    cluster.start()
+    await cluster.wait_leader()
 
 
 @case(40)
