@@ -16,7 +16,7 @@
 
 struct gateway;
 
-enum { PROBLEMS_MAX = 216, PROBLEM_TEXT_BYTES = 160, SUMMARY_BYTES = 320 };
+enum { PROBLEMS_MAX = 216, PROBLEM_TEXT_BYTES = 160, SUMMARY_BYTES = 512 };
 
 /* Why a node cannot rely on its link to a peer. The values are sent between nodes. */
 enum link_fault { LINK_SOUND, LINK_DOWN, LINK_NO_RECONNECT, LINK_NO_TRUST };
@@ -95,6 +95,7 @@ struct cluster_node {
     uint64_t term;
     uint64_t seq;
     uint64_t index;
+    uint64_t log_index; /* the end of its stored Raft log */
     struct digest digest;
     bool votes;                              /* in its present life, as the asked node knows it */
     bool is_member;                          /* in any life, with a vote or without */

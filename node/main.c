@@ -63,7 +63,7 @@ static const char *const USAGE =
     "\n"
     "recover (see docs/operations/recovery.md):\n"
     "  payledgerd proceed --config FILE --node N --without K\n"
-    "      stop waiting for the absent node K, which may have the only copy of the last\n"
+    "      stop waiting for the absent node K, which may have the only copy of many\n"
     "      payments; run it beside the node N that `payledger status` names\n"
     "  payledgerd restore --config FILE --node N --from DIR [--until TIME | --until-seq N]\n"
     "      create a node of a new cluster from a backup; TIME is like 2026-12-22T10:15:30Z.\n"

@@ -104,6 +104,15 @@ static bool may_waive(struct node *node, uint32_t id, uint32_t awaited, uint64_t
     return id != 0 && (id == awaited || (peer != NULL && is_absent(peer, now_ns)));
 }
 
+static bool log_request_take(struct node *node, uint32_t absent)
+{
+    struct cluster_status status;
+    char loss[LOSS_TEXT_BYTES];
+    node_status(node, &status);
+    problems_loss_write(&status, absent, loss);
+    return proceed_request_take(datadir_fd(node->dir), absent, loss);
+}
+
 static void log_command_take(struct node *node, uint32_t awaited, uint64_t now_ns)
 {
     struct proceed *proceed = node->proceed;
@@ -113,8 +122,7 @@ static void log_command_take(struct node *node, uint32_t awaited, uint64_t now_n
     }
     for (uint32_t i = 0; i < node->peers_count && awaited != 0; i++) {
         const uint32_t id = node->peers[i].id;
-        if (may_waive(node, id, awaited, now_ns) &&
-            proceed_request_take(datadir_fd(node->dir), id)) {
+        if (may_waive(node, id, awaited, now_ns) && log_request_take(node, id)) {
             waiver_grant(node, id);
             proceed->is_origin = true;
         }
@@ -146,7 +154,7 @@ void proceed_tick(struct node *node, uint64_t now_ns)
         agreement_wait_end(node, kind, deciding);
     }
     const bool is_wanted =
-        kind != WAIT_NONE && proceed_request_take(datadir_fd(node->dir), deciding);
+        kind != WAIT_NONE && proceed_request_take(datadir_fd(node->dir), deciding, "");
     proceed->wanted = is_wanted ? kind : WAIT_NONE;
     if (is_wanted) {
         peers_tell(node, kind, deciding);

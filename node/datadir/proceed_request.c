@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -50,13 +51,16 @@ bool proceed_request_close(int dir_fd, uint32_t absent, int fd)
     return is_taken;
 }
 
-bool proceed_request_take(int dir_fd, uint32_t absent)
+bool proceed_request_take(int dir_fd, uint32_t absent, const char *reply)
 {
-    const int fd = openat(dir_fd, name_of(absent).text, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    const int fd = openat(dir_fd, name_of(absent).text, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0) {
         return false;
     }
     const bool is_locked = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    if (is_locked && ftruncate(fd, 0) == 0) {
+        (void)!write(fd, reply, strlen(reply));
+    }
     (void)close(fd);
     return is_locked && unlinkat(dir_fd, name_of(absent).text, 0) == 0;
 }

@@ -15,7 +15,8 @@ bool proceed_request_is_taken(int fd);
 /* Command: withdraws the request. Returns whether the node had taken it. */
 bool proceed_request_close(int dir_fd, uint32_t absent, int fd);
 
-/* Node: takes the request, if there is one. */
-bool proceed_request_take(int dir_fd, uint32_t absent);
+/* Node: takes the request, if there is one. The command can then read `reply` from its descriptor,
+ * unless the disk is full. */
+bool proceed_request_take(int dir_fd, uint32_t absent, const char *reply);
 
 #endif

@@ -12,6 +12,7 @@
 enum {
     PROBLEM_KINDS = 27, /* rows of the table in problems.c */
     PROBLEM_PERIOD_MS = 1000,
+    LOSS_TEXT_BYTES = 224,
     MAP_LOW_PERCENT = 80,
     DISK_SLOW_US =
         50000, /* the median flush; a core thread that waits so long also counts as stalled */
@@ -101,6 +102,10 @@ bool problems_vote_wait(const struct cluster_status *status, const struct cluste
                         char text[PROBLEM_TEXT_BYTES]);
 bool problems_agreement_wait(const struct cluster_status *status, const struct cluster_node *node,
                              char text[PROBLEM_TEXT_BYTES]);
+/* Says what survives without node `absent`. That is a lower bound, because a running node's log may
+ * have entries that no ledger has applied. */
+void problems_loss_write(const struct cluster_status *status, uint32_t absent,
+                         char text[LOSS_TEXT_BYTES]);
 /* Makes such a wait the summary, if payments have stopped. */
 void problems_wait_show(struct cluster_status *status);
 

@@ -1,9 +1,11 @@
 /* Describes a wait for an absent node: which node it is, and the command that ends the wait. */
 #include "node/policy/problems.h"
 
+#include "base/system/clock.h"
 #include "node/policy/problems_summary.h"
 
 #include <stdio.h>
+#include <string.h>
 
 static uint32_t gauge_of(const struct cluster_node *node, enum metric metric)
 {
@@ -58,19 +60,19 @@ bool problems_vote_wait(const struct cluster_status *status, const struct cluste
     if (awaited != NULL && awaited->reachable && !awaited->votes) {
         return snprintf(text, PROBLEM_TEXT_BYTES,
                         "node %u needs the vote of node %u's old disk: bring that disk back, or %s "
-                        "on node %u and risk losing the last payments",
+                        "on node %u and risk losing payments",
                         node->id, absent, remedy, node->id) > 0;
     }
     if (awaited != NULL && awaited->reachable) {
         return snprintf(
                    text, PROBLEM_TEXT_BYTES,
                    "node %u waits for the log of node %u: check that node's connections, or %s "
-                   "on node %u and risk losing the last payments",
+                   "on node %u and risk losing payments",
                    node->id, absent, remedy, node->id) > 0;
     }
     return snprintf(text, PROBLEM_TEXT_BYTES,
                     "node %u must wait until node %u returns: start node %u, or %s on node %u and "
-                    "risk losing the last payments",
+                    "risk losing payments",
                     node->id, absent, absent, remedy, node->id) > 0;
 }
 
@@ -92,6 +94,59 @@ bool problems_agreement_wait(const struct cluster_status *status, const struct c
                     "node %u has results that no quorum confirms, so its Raft log grows and keeps "
                     "erased metadata: start all nodes",
                     node->id) > 0;
+}
+
+static bool remains(const struct cluster_node *node, uint32_t absent)
+{
+    return node->reachable && node->id != absent;
+}
+
+/* The remaining nodes elect no leader that lacks what such a node has applied. */
+static bool binds_election(const struct cluster_status *status, const struct cluster_node *node,
+                           uint32_t absent)
+{
+    bool binds = node->votes && node->takes_part && !node->stopping &&
+                 node->log_index >= node->index && !problems_ledger_differs(status, node);
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        const struct cluster_node *other = &status->nodes[i];
+        binds = binds && (!remains(other, absent) || problems_are_linked(node, other));
+    }
+    return binds;
+}
+
+/* The furthest node that binds the election, or else the one whose records all others have. */
+static const struct cluster_node *survivor_find(const struct cluster_status *status,
+                                                uint32_t absent)
+{
+    const struct cluster_node *least = NULL;
+    const struct cluster_node *most = NULL;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        const struct cluster_node *node = &status->nodes[i];
+        if (!remains(node, absent)) {
+            continue;
+        }
+        least = least == NULL || node->seq < least->seq ? node : least;
+        if (binds_election(status, node, absent) && (most == NULL || node->seq > most->seq)) {
+            most = node;
+        }
+    }
+    return most != NULL ? most : least;
+}
+
+void problems_loss_write(const struct cluster_status *status, uint32_t absent,
+                         char text[LOSS_TEXT_BYTES])
+{
+    const struct cluster_node *node = survivor_find(status, absent);
+    const uint64_t time_ms = node != NULL ? node->report.ledger_ms : 0;
+    char time[TIME_TEXT_BYTES] = "unknown";
+    if (time_ms != 0 && time_ms <= TIME_NS_MAX / 1000000) {
+        time_format((int64_t)time_ms * 1000000, time);
+        memcpy(strchr(time, '.'), "Z", sizeof("Z"));
+    }
+    (void)snprintf(text, LOSS_TEXT_BYTES,
+                   "Payments up to seq %llu (time %s) survive, and all later ones may be lost. "
+                   "Compare that seq with the backup's: `payledgerd check --from BACKUP_DIR`.",
+                   (unsigned long long)(node != NULL ? node->seq : 0), time);
 }
 
 /* If too few nodes are up, no command helps, and the summary keeps saying so. */
@@ -116,8 +171,13 @@ void problems_wait_show(struct cluster_status *status)
                                 problems_vote_wait(status, node, text);
         if (lacks_vote || (gauge_of(node, METRIC_DECIDING_NODE) != 0 &&
                            problems_agreement_wait(status, node, text))) {
+            char loss[LOSS_TEXT_BYTES] = "";
+            if (lacks_vote && awaited_by(node) != 0) {
+                problems_loss_write(status, awaited_by(node), loss);
+            }
             (void)snprintf(status->summary, sizeof(status->summary),
-                           "Payments have stopped. N%s.%s", text + 1,
+                           "Payments have stopped. N%s.%s%s%s", text + 1,
+                           loss[0] != '\0' ? " " : "", loss,
                            lacks_vote ? " Before you go on without a node, stop every node that is "
                                         "only cut off."
                                       : "");

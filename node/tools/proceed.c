@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { POLL_MS = 20 };
+enum { POLL_MS = 20, REPLY_BYTES = 1024 };
 
 static enum exit_status request_run(const struct config *config, int dir_fd, uint32_t absent)
 {
@@ -24,6 +24,8 @@ static enum exit_status request_run(const struct config *config, int dir_fd, uin
     for (uint32_t ms = 0; ms < PROCEED_ANSWER_MS && !proceed_request_is_taken(fd); ms += POLL_MS) {
         (void)usleep(POLL_MS * 1000);
     }
+    char loss[REPLY_BYTES] = ""; /* it stays empty if the wait puts no payment at risk */
+    (void)!read(fd, loss, sizeof(loss) - 1);
     if (!proceed_request_close(dir_fd, absent, fd)) {
         (void)fprintf(stderr,
                       "payledgerd: node %u is not running, or is not waiting for node %u: nothing "
@@ -34,6 +36,9 @@ static enum exit_status request_run(const struct config *config, int dir_fd, uin
     (void)printf("node %u and its peers go on without node %u: see "
                  "docs/operations/recovery.md#go-on-without-a-node for the next steps\n",
                  id, absent);
+    if (loss[0] != '\0') {
+        (void)printf("%s\n", loss);
+    }
     return EXIT_DONE;
 }
 

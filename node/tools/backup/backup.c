@@ -127,11 +127,11 @@ static enum exit_status end_find(struct backup *backup, struct archive_piece *en
             "is the backup of another cluster; a restored cluster needs a new backup directory");
     }
     if (end->last > backup->source.position.seq) {
-        return tell(EXIT_AGAIN, path,
-                    backup->source.is_complete
-                        ? "is ahead of this node, although the node is up to date: the cluster "
-                          "may have lost payments. See docs/operations/recovery.md"
-                        : "is ahead of this node, which may still catch up");
+        return tell(
+            EXIT_AGAIN, path,
+            backup->source.is_complete
+                ? "is ahead of this node, although the node is up to date: " BACKUP_LOSS_ADVICE
+                : "is ahead of this node, which may still catch up");
     }
     return EXIT_DONE;
 }
@@ -144,11 +144,13 @@ static enum exit_status digest_check(struct backup *backup, const struct archive
     return backup->differs ? EXIT_DATA : EXIT_DONE;
 }
 
-/* A ledger that no quorum has confirmed must add no file to a backup that it contradicts. */
+/* A ledger must add no file to a backup that it contradicts, if no quorum has confirmed it or if it
+ * has another history. Otherwise the check at the last file is enough. */
 static enum exit_status start_check(struct backup *backup, const struct archive_piece *end)
 {
     bool continues = true;
-    if (!backup->source.is_complete && end->last > 0) {
+    if (end->last > 0 &&
+        (!backup->source.is_complete || !backup_has_same_entries(backup->source.ledger, *end))) {
         backup->differs = ledger_continues(backup->source.ledger, end->last, &end->digest,
                                            &continues) == STATUS_OK &&
                           !continues;

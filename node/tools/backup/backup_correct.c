@@ -36,8 +36,7 @@ static uint32_t first_wrong_find(struct backup_files *files, struct ledger *ledg
     return right;
 }
 
-/* Other log entries would mean that the cluster has lost payments, which the backup must keep. */
-static bool has_same_entries(struct ledger *ledger, struct archive_piece piece)
+bool backup_has_same_entries(struct ledger *ledger, struct archive_piece piece)
 {
     archive_skip(&piece, piece.last - 1);
     struct reader records = reader_of(piece.records.data, piece.records.size);
@@ -87,20 +86,25 @@ enum exit_status backup_correct(struct backup_files *files, struct live_ledger *
     const uint32_t first = first_wrong_find(files, source->ledger);
     struct archive_piece before;
     struct archive_piece wrong = {0};
-    bool is_outvoted = first < files->count && is_continued(files, source->ledger, first, &before);
-    for (uint32_t i = first; is_outvoted && i < files->count; i++) {
-        is_outvoted = backup_files_read(files, i, &wrong) == EXIT_DONE &&
-                      has_same_entries(source->ledger, wrong);
+    bool is_intact = first < files->count && is_continued(files, source->ledger, first, &before);
+    for (uint32_t i = first; is_intact && i < files->count; i++) {
+        is_intact = backup_files_read(files, i, &wrong) == EXIT_DONE;
+        if (is_intact && !backup_has_same_entries(source->ledger, wrong)) {
+            (void)snprintf(files->error, sizeof(files->error),
+                           "%s: has another history than this node: " BACKUP_LOSS_ADVICE,
+                           files->path);
+            return EXIT_DATA;
+        }
     }
-    if (is_outvoted && is_agreed(source)) {
+    if (is_intact && is_agreed(source)) {
         before.cluster_id = wrong.cluster_id;
         return files_rewrite(files, source, first, before);
     }
     (void)snprintf(
         files->error, sizeof(files->error), "%s: %s", source->config->data,
-        is_outvoted ? "the ledger has other results than the backup, and no quorum has confirmed "
-                      "them. Try again when all nodes run, or back up beside another node"
-                    : "the ledger's journal and the backup together do not match the ledger's "
-                      "digest: run `payledgerd check` on both to find the corrupt one");
-    return is_outvoted ? EXIT_AGAIN : EXIT_DATA;
+        is_intact ? "the ledger has other results than the backup, and no quorum has confirmed "
+                    "them. Try again when all nodes run, or back up beside another node"
+                  : "the ledger's journal and the backup together do not match the ledger's "
+                    "digest: run `payledgerd check` on both to find the corrupt one");
+    return is_intact ? EXIT_AGAIN : EXIT_DATA;
 }

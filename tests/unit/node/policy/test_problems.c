@@ -127,6 +127,38 @@ static void only_nodes_that_all_reach_each_other_count(void **state)
     assert_int_equal(status.spare, 0);
 }
 
+static void expect_survivor(const char *text)
+{
+    pass(0.1);
+    assert_non_null(strstr(status.summary, text));
+}
+
+static void a_wait_never_overstates_what_survives(void **state)
+{
+    (void)state;
+    status.payments_accepted = false;
+    status.leader = 0;
+    status.nodes_count = 5;
+    for (uint32_t i = 0; i < status.nodes_count; i++) {
+        struct cluster_node *node = &status.nodes[i];
+        *node = status.nodes[0];
+        node->id = i + 1;
+        node->seq = node->index = node->log_index = i + 11;
+        node->report.ledger_ms = (uint64_t)(WALL_S + i) * 1000 + 999;
+    }
+    status.nodes[0].counters[METRIC_AWAITED_NODE] = 5;
+    expect_survivor("up to seq 14 (time 2026-12-17T15:00:03Z) survive");
+    status.nodes[3].log_index--; /* its ledger was transferred */
+    expect_survivor("up to seq 13 ");
+    status.nodes[2].votes = false;
+    expect_survivor("up to seq 12 ");
+    link_cut(2, 1);
+    expect_survivor("up to seq 11 ");
+    status.nodes[0].report.ledger_ms = 0; /* an older release */
+    expect_survivor("(time unknown)");
+    expect_survivor("only cut off.");
+}
+
 static void the_turn_of_a_second_is_no_lag(void **state)
 {
     (void)state;
@@ -479,6 +511,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_healthy_cluster_has_none),
         TEST(only_nodes_that_all_reach_each_other_count),
+        TEST(a_wait_never_overstates_what_survives),
         TEST(the_turn_of_a_second_is_no_lag),
         TEST(each_begins_at_its_threshold),
         TEST(a_growing_ledger_is_reported_early),
