@@ -30,6 +30,7 @@ struct ledger_options {
     bool temporary;    /* no node will open it: it keeps one digest, and is not durable */
     void (*on_replay)(void *data, uint64_t seq); /* after each record of a rebuild; may be NULL */
     void *data;
+    const _Atomic bool *cancelled; /* ends a ledger_rebuild into it; borrowed, may be NULL */
 };
 
 enum status MUST_CHECK ledger_open(struct ledger **ledger, const struct ledger_options *options,

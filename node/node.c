@@ -384,6 +384,7 @@ static void node_finish(struct node *node)
     }
     probe_close(node->port.probe);
     copy_end(node);
+    contradiction_stop(node);
     scrubber_close(node->scrubber);
     if (node->ledger != NULL) {
         ledger_close(node->ledger);

@@ -92,11 +92,9 @@ static enum exit_status ledger_start(struct start *start)
                                                 .ledger_path = datadir_ledger_path(node->dir),
                                                 .dir_fd = datadir_fd(node->dir),
                                                 .damaged = node_damaged,
+                                                .doubted = contradiction_doubted,
                                                 .known = contradiction_known(node),
                                                 .data = node};
-    if (node->peers_count > 0) {
-        scrubber_options.doubted = contradiction_doubted;
-    }
     if (ledger_thread_open(&node->ledger_thread, &thread_options) != STATUS_OK) {
         log_error(PART, "cannot start the ledger thread");
         return EXIT_DISK;

@@ -9,7 +9,9 @@
 #include "ledger/engine/internal.h"
 #include "ledger/model/level.h"
 #include "ledger/model/record.h"
+#include "ledger/storage/store_parties.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -195,15 +197,37 @@ enum status ledger_replay_all(struct ledger *source, struct ledger *rebuilt)
     return status == STATUS_OK ? ledger_replay_finish(rebuilt, &end) : status;
 }
 
-static enum status table_compare(enum table table, struct store_txn *rebuilt,
-                                 struct store_txn *from, uint64_t *rows)
+static bool is_cancelled(const struct ledger *rebuilt)
+{
+    return rebuilt->cancelled != NULL && atomic_load(rebuilt->cancelled);
+}
+
+/* Reads all records in one transaction, because a running node may erase metadata meanwhile. */
+static enum status records_replay(struct ledger *rebuilt, struct store_txn *from,
+                                  const struct position *end)
+{
+    ledger_level_set(rebuilt, end->level);
+    enum status status = ledger_begin(rebuilt);
+    for (uint64_t seq = 1; status == STATUS_OK && seq <= end->seq; seq++) {
+        struct text record = {0};
+        if (is_cancelled(rebuilt)) {
+            return STATUS_AGAIN;
+        }
+        status = store_referred(store_record_bytes(from, seq, &record));
+        status = status == STATUS_OK ? ledger_replay(rebuilt, record) : status;
+    }
+    return status == STATUS_OK ? ledger_replay_end(rebuilt, end->index) : status;
+}
+
+static enum status table_compare(const struct ledger *rebuilt, enum table table,
+                                 struct store_txn *txn, struct store_txn *from, uint64_t *rows)
 {
     struct store_walk walks[2] = {{.table = table}, {.table = table}};
-    for (*rows = 1;; ++*rows) {
+    for (*rows = 1; !is_cancelled(rebuilt); ++*rows) {
         struct store_row ours = {0};
         struct store_row theirs = {0};
         const enum status found = store_walk_next(from, &walks[0], &theirs);
-        const enum status found_ours = store_walk_next(rebuilt, &walks[1], &ours);
+        const enum status found_ours = store_walk_next(txn, &walks[1], &ours);
         if (found != STATUS_OK && found != STATUS_NOT_FOUND) {
             return found;
         }
@@ -215,6 +239,13 @@ static enum status table_compare(enum table table, struct store_txn *rebuilt,
             return STATUS_OK;
         }
     }
+    return STATUS_AGAIN;
+}
+
+static bool counts_same(const struct position *a, const struct position *b)
+{
+    return a->accounts_count == b->accounts_count && a->currencies_count == b->currencies_count &&
+           a->payments_count == b->payments_count && digest_equal(&a->digest, &b->digest);
 }
 
 static bool access_same(const struct access_rules *a, const struct access_rules *b)
@@ -224,15 +255,15 @@ static bool access_same(const struct access_rules *a, const struct access_rules 
 }
 
 /* All but the store's word of itself, which says where in a log it stands. */
-static enum status tables_compare(struct ledger *rebuilt, struct store_txn *from, char *error,
-                                  size_t error_size)
+static enum status tables_compare(struct ledger *rebuilt, struct store_txn *from,
+                                  const struct position *end, char *error, size_t error_size)
 {
     struct store_txn *txn = NULL;
     enum status status = store_read_begin(rebuilt->store, &txn);
     for (int table = 0; table < TABLE_COUNT && status == STATUS_OK; table++) {
         uint64_t rows = 0;
-        status =
-            table == TABLE_META ? STATUS_OK : table_compare((enum table)table, txn, from, &rows);
+        status = table == TABLE_META ? STATUS_OK
+                                     : table_compare(rebuilt, (enum table)table, txn, from, &rows);
         if (status == STATUS_CORRUPT) {
             (void)snprintf(error, error_size,
                            "table=%s: row %llu differs from the row rebuilt from the journal",
@@ -250,11 +281,15 @@ static enum status tables_compare(struct ledger *rebuilt, struct store_txn *from
     struct period_settings periods[2];
     status = status == STATUS_OK ? dates_period(txn, &periods[0]) : status;
     status = status == STATUS_OK ? dates_period(from, &periods[1]) : status;
-    if (status == STATUS_OK && (!access_same(&ours, &theirs) ||
+    uint64_t events[2] = {0};
+    status = status == STATUS_OK ? user_events_count(txn, &events[0]) : status;
+    status = status == STATUS_OK ? user_events_count(from, &events[1]) : status;
+    if (status == STATUS_OK && (!access_same(&ours, &theirs) || events[0] != events[1] ||
+                                !counts_same(&rebuilt->position, end) ||
                                 memcmp(&periods[0], &periods[1], sizeof(periods[0])) != 0)) {
         (void)snprintf(
             error, error_size,
-            "table=meta: the access or period settings differ from those rebuilt from the journal");
+            "table=meta: the settings or counts differ from those rebuilt from the journal");
         status = STATUS_CORRUPT;
     }
     store_read_end(txn);
@@ -271,13 +306,15 @@ enum status ledger_rebuild(struct ledger *source, struct ledger *rebuilt, char *
     if (status != STATUS_OK) {
         return status;
     }
-    status = ledger_replay_all(source, rebuilt);
+    struct position end;
+    status = store_position(from, &end);
+    status = status == STATUS_OK ? records_replay(rebuilt, from, &end) : status;
     if (status == STATUS_CORRUPT) {
         (void)snprintf(error, error_size, "seq=%llu: the journal record cannot be replayed",
                        (unsigned long long)(rebuilt->position.seq + 1));
     }
     if (status == STATUS_OK) {
-        status = tables_compare(rebuilt, from, error, error_size);
+        status = tables_compare(rebuilt, from, &end, error, error_size);
     }
     store_read_end(from);
     return status;

@@ -65,7 +65,8 @@ enum status MUST_CHECK ledger_replay_place(struct ledger *ledger, uint64_t index
 
 /*
  * Makes the committed state of `source` anew in `rebuilt`, which is new and empty, from nothing but
- * its records, and compares every row and every digest with the source's own.
+ * its records, and compares every row and every digest with the source's own. Another thread
+ * may write `source` meanwhile. STATUS_AGAIN: it was cancelled (ledger_options).
  * STATUS_CORRUPT: they differ, `error` says where; else the errors of reads and writes.
  */
 enum status MUST_CHECK ledger_rebuild(struct ledger *source, struct ledger *rebuilt, char *error,

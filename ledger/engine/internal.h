@@ -70,6 +70,7 @@ struct ledger {
     bool replays_entry; /* a replay has added records that the digest does not cover yet */
     void (*on_replay)(void *data, uint64_t seq);
     void *data;
+    const _Atomic bool *cancelled;
 
     struct position position;
     int64_t applying_ns; /* log time of the entry whose answers are being made */

@@ -23,6 +23,7 @@ void ledger_init(struct ledger *ledger, const struct ledger_options *options)
     ledger->temporary = options->temporary;
     ledger->on_replay = options->on_replay;
     ledger->data = options->data;
+    ledger->cancelled = options->cancelled;
     buffer_init(&ledger->scratch, SCRATCH_BYTES_MAX);
     list_init(&ledger->waiting);
     list_init(&ledger->in_flight);

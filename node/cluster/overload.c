@@ -108,7 +108,8 @@ static void reason_write(const struct node *node, enum shortage shortage, char *
     } else if (atomic_load(&admission->full)) {
         (void)snprintf(text, size, "this node is behind in applying the log");
     } else if (atomic_load(&admission->comparing) || atomic_load(&admission->doubted)) {
-        (void)snprintf(text, size, "this node is comparing its ledger with its peers");
+        (void)snprintf(text, size, "this node is comparing its ledger with its %s",
+                       node->peers_count > 0 ? "peers" : "journal");
     } else if (atomic_load(&admission->unagreed)) {
         (void)snprintf(text, size, "the Raft log is full of results that no quorum has confirmed");
     } else if (shortage == SHORTAGE_READS) {

@@ -7,14 +7,19 @@
  * each to give up its ledger, all would end, one after the other, and no copy would be better.
  * Where a peer's rows are fine, this ledger is damaged. While nobody can say, the node goes on
  * asking; one that found it at its start takes no part meanwhile.
+ *
+ * A node without peers rebuilds its ledger from the journal instead. Equal rows mean a bug.
  */
 #include "node/recovery/poll.h"
 #include "node/recovery/recovery.h"
 #include "node/request/request.h"
 
 #include "base/system/log.h"
+#include "ledger/archive/replay.h"
+#include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
 
+#include <stdio.h>
 #include <string.h>
 
 static const char *const PART = "contradiction";
@@ -45,6 +50,8 @@ struct contradiction {
     struct scrub_finding finding; /* written before the state becomes NEW */
     struct scrub_known known;
     bool holds; /* found at the start: this node takes no part */
+    _Atomic bool stopping;
+    struct metrics rebuilt_metrics; /* nobody reads them */
     struct peer_poll poll;
     uint32_t rounds; /* how often the peers were asked */
     uint64_t deadline_ns;
@@ -68,11 +75,84 @@ struct scrub_known *contradiction_known(struct node *node)
 
 /* ---- this node's finding ------------------------------------------------------------------- */
 
+static void known_add(struct node *node, const struct scrub_finding *finding)
+{
+    struct scrub_known *known = &node->contradiction->known;
+    const uint32_t count = atomic_load(&known->count);
+    ledger_damage_forget(node->ledger);
+    if (count < SCRUB_KNOWN_MAX) {
+        memcpy(known->what[count], finding->what, SCRUB_WHAT_BYTES);
+        atomic_store(&known->count, count + 1);
+    }
+    metric_set(&node->metrics, METRIC_CONTRADICTIONS, atomic_load(&known->count));
+}
+
+/* As `payledgerd check --full` does. */
+static enum status journal_compare(struct node *node, char *error, size_t error_size)
+{
+    char path[PATH_BYTES_MAX + sizeof("/ledger.check")];
+    (void)snprintf(path, sizeof(path), "%s/ledger.check", datadir_path(node->dir));
+    const struct ledger_options options = {.path = path,
+                                           .map_bytes = node->config->map_bytes,
+                                           .metrics = &node->contradiction->rebuilt_metrics,
+                                           .cancelled = &node->contradiction->stopping};
+    struct ledger *rebuilt = NULL;
+    directory_remove_ledger(path); /* of a run that was killed */
+    enum status status =
+        directory_make(path) ? ledger_open(&rebuilt, &options, error, error_size) : STATUS_IO;
+    if (status == STATUS_OK) {
+        status = ledger_rebuild(node->ledger, rebuilt, error, error_size);
+        ledger_close(rebuilt);
+    }
+    if (status != STATUS_OK && error[0] == '\0') {
+        (void)snprintf(error, error_size, "cannot write ledger.check: %s",
+                       directory_failure_text(path, status));
+    }
+    directory_remove_ledger(path);
+    return status;
+}
+
+/* Requests are rejected meanwhile, because no peer would outvote a result from a stale row. */
+static void decide_alone(struct node *node, const struct scrub_finding *finding)
+{
+    char error[DATADIR_ERROR_BYTES] = "";
+    log_warn(PART,
+             "%s: rebuilding the ledger from its journal to tell a bug from a disk fault. "
+             "Requests are rejected until then",
+             ledger_damage(node->ledger));
+    atomic_store(&node->admission.doubted, true);
+    const enum status status = journal_compare(node, error, sizeof(error));
+    if (status == STATUS_AGAIN) {
+        return;
+    }
+    if (status != STATUS_OK) {
+        log_warn(PART, "the rebuild does not confirm the ledger: %s", error);
+        node_damaged(node, ledger_damage(node->ledger));
+    }
+    log_error(PART,
+              "%s: the journal gives the same rows, so it is a bug in payledger and not a "
+              "disk fault. Payments continue. Please report it",
+              ledger_damage(node->ledger));
+    known_add(node, finding);
+    atomic_store(&node->admission.doubted, false);
+}
+
+void contradiction_stop(struct node *node)
+{
+    if (node->contradiction != NULL) {
+        atomic_store(&node->contradiction->stopping, true);
+    }
+}
+
 bool contradiction_doubted(void *data, const struct scrub_finding *finding)
 {
     struct node *node = data;
     struct contradiction *contradiction = node->contradiction;
     if (scrub_is_known(&contradiction->known, finding->what)) {
+        return false;
+    }
+    if (node->peers_count == 0) {
+        decide_alone(node, finding);
         return false;
     }
     if (atomic_load(&contradiction->state) == CONTRADICTION_NONE) {
@@ -84,27 +164,21 @@ bool contradiction_doubted(void *data, const struct scrub_finding *finding)
 
 void contradiction_hold(struct node *node, const struct scrub_finding *finding)
 {
-    (void)contradiction_doubted(node, finding);
-    node->contradiction->holds = true;
-    atomic_store(&node->admission.doubted, true);
+    if (contradiction_doubted(node, finding)) {
+        node->contradiction->holds = true;
+        atomic_store(&node->admission.doubted, true);
+    }
 }
 
 /* All nodes have it. */
 static void pass_over(struct node *node, uint32_t same)
 {
     struct contradiction *contradiction = node->contradiction;
-    struct scrub_known *known = &contradiction->known;
-    const uint32_t count = atomic_load(&known->count);
     log_error(PART,
               "%s: %u of %u nodes find the same inconsistency, so it is a bug in payledger and not "
               "a disk fault. Payments continue. Please report it",
               ledger_damage(node->ledger), same, node_voters(node));
-    ledger_damage_forget(node->ledger);
-    if (count < SCRUB_KNOWN_MAX) {
-        memcpy(known->what[count], contradiction->finding.what, SCRUB_WHAT_BYTES);
-        atomic_store(&known->count, count + 1);
-    }
-    metric_set(&node->metrics, METRIC_CONTRADICTIONS, atomic_load(&known->count));
+    known_add(node, &contradiction->finding);
     atomic_store(&contradiction->state, CONTRADICTION_NONE);
     if (contradiction->holds) {
         contradiction->holds = false;

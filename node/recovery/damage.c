@@ -133,8 +133,7 @@ void damage_check(struct node *node, bool is_offered, uint64_t opening_ms)
                  (unsigned long long)scrub_rows_all(scrub));
     }
     struct scrub_finding finding;
-    const bool contradicts =
-        status == STATUS_CORRUPT && node->peers_count > 0 && scrub_contradicts(scrub, &finding);
+    const bool contradicts = status == STATUS_CORRUPT && scrub_contradicts(scrub, &finding);
     scrub_close(scrub);
     if (contradicts) {
         contradiction_hold(node, &finding);

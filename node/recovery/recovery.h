@@ -219,6 +219,8 @@ struct scrub_known *contradiction_known(struct node *node);
 bool contradiction_doubted(void *data, const struct scrub_finding *finding);
 /* Found at a start: the node takes no part before it is clear. */
 void contradiction_hold(struct node *node, const struct scrub_finding *finding);
+/* Without peers, both calls above block for a rebuild of the ledger. This cancels it. */
+void contradiction_stop(struct node *node);
 void contradiction_tick(struct node *node, uint64_t now_ns);
 void contradiction_on_ask(struct node *node, uint32_t peer, const struct link_item *item);
 void contradiction_on_tell(struct node *node, uint32_t peer, const struct link_item *item);

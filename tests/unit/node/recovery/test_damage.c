@@ -2,6 +2,8 @@
  * A ledger that is damaged: with peers the node notes that it needs the state and starts anew,
  * alone it stops.
  */
+#include "ledger/engine/internal.h"
+#include "ledger/model/level.h"
 #include "node/datadir/fault.h"
 #include "node/recovery/recovery.h"
 #include "node/request/request.h"
@@ -182,6 +184,91 @@ static void the_check_at_a_start_finds_damage(void **state)
     assert_non_null(strstr(output, "checksum is wrong"));
 }
 
+/* Writes an accepted command and its effect without asking any rule, as a bug might. */
+static void record_add(struct ledger *ledger, struct command command)
+{
+    const uint64_t seq = ledger->position.seq + 1;
+    struct decision decision = {
+        .kind = command.kind, .seq = seq, .term = 1, .time_ns = (int64_t)seq};
+    buffer_clear(&ledger->scratch);
+    command_write(&ledger->scratch, &command);
+    ledger_level_set(ledger, LEVEL_NEWEST);
+    check_ok(ledger_begin(ledger));
+    records_begin(ledger);
+    ledger_do(&ledger->store_view.view, &command, text_in(&ledger->scratch), &decision);
+    records_add(ledger, &command, &decision);
+    check_ok(records_end(ledger));
+    ledger_advance_index(ledger, seq);
+    check_ok(ledger_commit(ledger));
+}
+
+static void expiring_account_overdraw(struct ledger *ledger)
+{
+    struct command open = {.kind = COMMAND_ACCOUNT_OPEN,
+                           .account_open = {.id = TEXT("main"), .currency.number = 1}};
+    struct command pay = {.kind = COMMAND_PAYMENT, .payment = {.id.bytes[0] = 1, .legs_count = 1}};
+    record_add(ledger, (struct command){.kind = COMMAND_CURRENCY_CREATE,
+                                        .currency_create.code = TEXT("XTS")});
+    record_add(ledger, open);
+    open.account_open.id = TEXT("pack");
+    open.account_open.pays = TEXT("*");
+    open.account_open.main.number = open.account_open.expires_to.number = 1;
+    open.account_open.has_expires_at = true;
+    open.account_open.expires_at_ns = 1000;
+    record_add(ledger, open);
+    pay.payment.legs[0] = (struct leg){.debit.number = 2, .credit.number = 1, .amount = 5};
+    record_add(ledger, pay);
+}
+
+static void check_alone(void *data)
+{
+    struct node *node = &((struct node_rig *)data)->node;
+    node->peers_count = 0;
+    check(data);
+    (void)fprintf(stderr, "bugs=%d paused=%d leftover=%d\n",
+                  (int)metric_get(&node->metrics, METRIC_CONTRADICTIONS),
+                  contradiction_holds(node) || atomic_load(&node->admission.doubted),
+                  faccessat(datadir_fd(node->dir), "ledger.check", F_OK, 0) == 0);
+}
+
+static void alone_it_goes_on_if_the_journal_gives_the_same_rows(void **state)
+{
+    struct node_rig *rig = *state;
+    char output[2048];
+    expiring_account_overdraw(rig->node.ledger);
+    assert_int_equal(child_run(check_alone, rig, output, sizeof(output)), CHILD_RETURNED);
+    assert_non_null(strstr(output, "a bug in payledger"));
+    assert_non_null(strstr(output, "bugs=1 paused=0 leftover=0"));
+    contradiction_stop(&rig->node);
+    assert_int_equal(child_run(check_alone, rig, output, sizeof(output)), CHILD_RETURNED);
+    assert_non_null(strstr(output, "bugs=0 paused=1 leftover=0"));
+}
+
+static void alone_it_stops_if_the_journal_gives_other_rows(void **state)
+{
+    struct node_rig *rig = *state;
+    struct ledger *ledger = rig->node.ledger;
+    char output[2048];
+    struct account account;
+    expiring_account_overdraw(ledger);
+    check_ok(ledger_begin(ledger));
+    ledger->position.payments_count--;
+    ledger_advance_index(ledger, 10);
+    check_ok(ledger_commit(ledger));
+    assert_int_equal(child_run(check_alone, rig, output, sizeof(output)), EXIT_DATA);
+    assert_non_null(strstr(output, "counts differ"));
+
+    check_ok(ledger_begin(ledger));
+    assert_true(state_account(&ledger->store_view.view, 1, &account));
+    account.credits_posted = u192_of(0);
+    state_account_put(&ledger->store_view.view, &account);
+    ledger->position.payments_count++;
+    ledger_advance_index(ledger, 11);
+    check_ok(ledger_commit(ledger));
+    assert_int_equal(child_run(check_alone, rig, output, sizeof(output)), EXIT_DATA);
+    assert_non_null(strstr(output, "table=accounts: row 1 differs"));
+}
+
 static void ask(void *data)
 {
     struct node_rig *rig = data;
@@ -270,6 +357,8 @@ int main(int argc, char **argv)
         TEST(what_was_copied_need_not_be_in_the_log),
         TEST(what_came_from_the_log_since_the_start_must_be_there),
         TEST(alone_it_stops),
+        TEST(alone_it_goes_on_if_the_journal_gives_the_same_rows),
+        TEST(alone_it_stops_if_the_journal_gives_other_rows),
         TEST(the_check_at_a_start_finds_damage),
         TEST(a_check_without_time_left_takes_one_step),
         TEST(a_new_ledger_gets_the_full_time),
