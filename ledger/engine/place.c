@@ -5,9 +5,12 @@
 #include "ledger/engine/internal.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/model/level.h"
 
 static_assert(ENTRY_COMMANDS_MAX >= BATCH_ITEMS_MAX, "an atomic batch fits an empty entry");
+
+enum { GROUP_OF_ONE_BYTES = 2 };
 
 /* Writes a command behind a head with no expectation yet into scratch. */
 static bool encode(struct ledger *ledger, const struct command *command)
@@ -20,6 +23,19 @@ static bool encode(struct ledger *ledger, const struct command *command)
 }
 
 /*
+ * Turns the entry's last command, which is at `offset` and in scratch, into an atomic batch of one.
+ * No release lets an item of such a batch wait, so all nodes refuse it with approval_needed, even
+ * where only the leader knows the reason. Its record is that of a single payment.
+ */
+static void wait_forbid(struct ledger *ledger, struct buffer *bytes, size_t offset)
+{
+    buffer_truncate(bytes, offset);
+    entry_item_write(bytes, &(struct entry_item){.kind = ENTRY_ITEM_GROUP, .group_count = 1});
+    entry_item_set_expected(&ledger->scratch, 0, CODE_APPROVAL_NEEDED);
+    write_bytes(bytes, ledger->scratch.data, ledger->scratch.size);
+}
+
+/*
  * Appends the command in scratch to the entry and executes it on the overlay. A refusal that leaves
  * no record takes it out again.
  */
@@ -29,7 +45,7 @@ static enum place append(struct ledger *ledger, struct pending *pending,
 {
     struct buffer *bytes = &pending->entry.bytes;
     const size_t offset = bytes->size;
-    if (ledger->scratch.size > ENTRY_BYTES_MAX - offset) {
+    if (GROUP_OF_ONE_BYTES + ledger->scratch.size > ENTRY_BYTES_MAX - offset) {
         return PLACE_FULL;
     }
     if (!overlay_has_room(&ledger->overlay, 2 * LEGS_MAX, IN_FORCE_MAX * (LEGS_MAX + 1))) {
@@ -56,13 +72,17 @@ static enum place append(struct ledger *ledger, struct pending *pending,
         return PLACE_DONE;
     }
     entry_item_set_expected(bytes, offset, decision.code);
+    if (decision.code == CODE_APPROVAL_NEEDED && !payment_holds(&command->payment) &&
+        !MUTANT("leader-refuses-alone")) {
+        wait_forbid(ledger, bytes, offset);
+    }
     if (command->kind == COMMAND_PAYMENT &&
         (payment_holds(&command->payment) || payment_waited(decision.wait.status))) {
         ledger->end_next_ns = 0;
     }
     ledger->next_seq++;
     pending->count++;
-    return PLACE_DONE;
+    return bytes->failed ? PLACE_FAILED : PLACE_DONE;
 }
 
 /* The next command of the request; request->rest moves only if it found its place. */

@@ -376,6 +376,10 @@ static void decide_wait(struct view *view, const struct command *command,
         !hold_allows(&command->payment, plan, decision)) {
         decision->wait.status = PAYMENT_PLAIN;
         decision->counted.count = 0;
+    } else if (!plan->replicated && spending_holds_too_much(plan)) {
+        /* Release 0.5.0 lets it wait, so only the leader refuses it (ledger/engine/place.c). */
+        decision->wait.status = PAYMENT_PLAIN;
+        limits_refuse_beyond(beyond, decision);
     }
 }
 

@@ -6,6 +6,8 @@
 
 #include "ledger/rules/credit/credit_list.h"
 
+#include <string.h>
+
 static enum status list_find(struct scrub *scrub, const struct store_row *row,
                              const struct account *account, struct credit_list *credits)
 {
@@ -28,11 +30,26 @@ static const struct credit *credit_find(const struct credit_list *credits, uint6
     return NULL;
 }
 
+static const char DUE_MISFIT[] = "its due time does not fit its balance and its expiry";
+
+/*
+ * Under a leader of release 0.5.0, a pending payment can hold money that its own legs will bring.
+ * A node of that release takes this for a contradiction, and discards its ledger unless its peers
+ * confirm the finding.
+ */
+static bool held_fits(const struct scrub *scrub, const struct account *account)
+{
+    const bool confirms = scrub->sought != NULL && strcmp(scrub->sought, DUE_MISFIT) == 0;
+    const u128 incoming = confirms ? 0 : account->credits_held;
+    const i128 posted = account_posted(account);
+    return posted >= 0 && account_held(account) <= (u128)posted + incoming;
+}
+
 /* Only an expiry that was refused leaves an account with money outside the table. */
 static bool due_fits(const struct account *account, int64_t time_ns)
 {
     if (credit_room(account) == 0) {
-        return account->due_ns == 0 && account_posted(account) == (i128)account_held(account);
+        return account->due_ns == 0;
     }
     return account_has_expired(account, time_ns)
                ? account->due_ns == 0 || account->due_ns >= account->expires_ns
@@ -45,8 +62,9 @@ enum status scrub_expiring_account(struct scrub *scrub, const struct store_row *
     struct credit_list credits = {.count = 0};
     uint8_t key[DUE_KEY_BYTES];
     struct store_row found;
-    if (account->due_ns < 0 || !due_fits(account, scrub->now.time_ns)) {
-        return scrub_wrong(scrub, row, "its due time does not fit its balance and its expiry");
+    if (account->due_ns < 0 || !held_fits(scrub, account) ||
+        !due_fits(account, scrub->now.time_ns)) {
+        return scrub_wrong(scrub, row, DUE_MISFIT);
     }
     enum status status = STATUS_OK;
     if (account->due_ns != 0) {

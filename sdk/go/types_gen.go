@@ -162,8 +162,8 @@ const (
 	CodeAccountClosed ErrorCode = "account_closed"
 	// CodeLimitExceeded: the payment exceeds the limit of a mandate or rule
 	CodeLimitExceeded ErrorCode = "limit_exceeded"
-	// CodeApprovalNeeded: a rule requires approval, which is not possible for a hold or an item of an
-	// atomic batch
+	// CodeApprovalNeeded: a rule requires approval, which is not possible for a hold, an item of an atomic
+	// batch, or a payment that must fund an expiring account before it pays from it
 	CodeApprovalNeeded ErrorCode = "approval_needed"
 	// CodeNotApproved: the payment was rejected, was not approved in time, or its sender is no longer
 	// authorized

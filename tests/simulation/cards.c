@@ -115,7 +115,7 @@ static void leg_write(struct buffer *out, uint64_t number, uint32_t leg, int deb
                  model_account_name(debit), model_account_name(credit), (unsigned long long)amount);
 }
 
-/* A purchase that uses credit, or one from two accounts that it names. */
+/* A purchase that uses credit, or one from two named accounts, of which one may fund the other. */
 static void purchase_write(struct dice *dice, struct buffer *out, uint64_t number)
 {
     const int main = FIRST_MAIN + (int)dice_below(dice, MAINS);
@@ -126,10 +126,12 @@ static void purchase_write(struct dice *dice, struct buffer *out, uint64_t numbe
         leg_write(out, number, 0, main, payee, amount);
         write_format(out, ",\"use_expiring\":true");
     } else {
+        const bool is_chain = dice_chance(dice, 40);
+        const int other = is_chain ? credit_draw(dice) : cards_account(dice, 3);
         write_format(out, "\"legs\":[{");
-        leg_write(out, number, 0, cards_account(dice, 3), payee, 1 + amount / 4);
+        leg_write(out, number, 0, other, payee, 1 + amount / 4);
         write_format(out, "},{");
-        leg_write(out, number, 1, main, payee, amount);
+        leg_write(out, number, 1, main, is_chain ? other : payee, amount);
         write_format(out, "}]");
     }
     if (is_hold) {

@@ -137,6 +137,21 @@ static uint64_t reference_owner(const struct model *model, const struct model_bo
                : owner;
 }
 
+/* A pending payment is judged like a hold. Force lifts that, except for expiring accounts. */
+static bool can_wait(const struct model_books *books, const struct model_payment *payment,
+                     struct model_outcome *outcome)
+{
+    struct model_payment hold = *payment;
+    hold.hold_seconds = 1;
+    hold.forced = payment->force ? UINT64_MAX : 0;
+    if (model_check_frozen(books, &hold, outcome) && model_check_funds(books, &hold, outcome)) {
+        return true;
+    }
+    outcome->wait = (struct model_wait){0};
+    outcome->code = payment->force ? CODE_APPROVAL_NEEDED : outcome->code;
+    return false;
+}
+
 static void judge_whole(struct model *model, struct model_books *books, int sender,
                         struct model_payment *payment, struct model_outcome *outcome)
 {
@@ -161,7 +176,8 @@ static void judge_whole(struct model *model, struct model_books *books, int send
                  model_check_frozen(books, payment, outcome) &&
                  model_check_funds(books, payment, outcome) &&
                  model_conditions_met(books, payment, outcome) &&
-                 model_rules_allow(model, sender, payment, outcome))) {
+                 model_rules_allow(model, sender, payment, outcome) &&
+                 (outcome->wait.status != PAYMENT_PENDING || can_wait(books, payment, outcome)))) {
         model_rules_note(model, sender, payment, outcome);
         model_post(books, payment, outcome);
     }

@@ -1,6 +1,6 @@
 /*
  * Pending payments in the reference model. Only the workload of office.h has rules with approvers,
- * so these are not modelled: batches, rejection by an administrator, and chains of legs.
+ * so these are not modelled: batches, and rejection by an administrator.
  */
 #include "tests/support/model_internal.h"
 

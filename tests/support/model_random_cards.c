@@ -213,6 +213,12 @@ static void first_draw(struct model_world *world, struct model_payment *payment)
         payment->legs[1].debit = model_one_in(world, 4) ? credit_draw(world) : PICK(world, mains);
         payment->legs[2] = leg_of(FUNDER, leg->credit, 1 + model_below(world, 50));
         payment->legs_count = 2 + (uint32_t)model_below(world, 2);
+    } else if (what == 8 && !model_one_in(world, 4)) { /* a chain through an expiring account */
+        const int through = credit_draw(world);
+        payment->legs[1] = leg_of(through, leg->credit, 1 + model_below(world, 300));
+        leg->credit = through;
+        payment->legs_count = 2;
+        payment->force = model_one_in(world, 2);
     } else if (model_one_in(world, 20)) {
         *(model_one_in(world, 2) ? &leg->credit : &leg->debit) =
             (int)model_below(world, MODEL_ACCOUNTS);

@@ -203,7 +203,7 @@ static int credits_end(const struct office *office)
     return end;
 }
 
-/* Turns some payments into those of level 5. Grants come without a key. */
+/* Turns some payments into those of level 5. Grants and chains come without a key. */
 static void cards_draw(const struct office *office, uint64_t random, int *sender,
                        struct model_payment *one)
 {
@@ -215,6 +215,15 @@ static void cards_draw(const struct office *office, uint64_t random, int *sender
         one->legs_count = 1;
     } else if (one->follows == FIELD_RAISE && office->payments[one->original - 1].use_expiring) {
         one->legs_count = 1;
+    } else if (one->follows == FIELD_NONE && below(&random, 8) == 0) {
+        const int through = credits_end(office) - 1;
+        const u128 amount = one->legs[0].amount;
+        const u128 onward = 1 + amount * below(&random, 5) / 4;
+        one->legs[0] = (struct model_leg){OFFICE_SELLER, through, MODEL_NONE, amount};
+        one->legs[1] = (struct model_leg){through, OFFICE_SHOP, MODEL_NONE, onward};
+        one->legs_count = 2;
+        one->force = one->hold_seconds == 0 && below(&random, 3) != 0;
+        *sender = 0;
     } else if (one->follows == FIELD_NONE && below(&random, 4) != 0) {
         one->legs_count = 1;
         one->legs[0].up_to = false;

@@ -8,7 +8,7 @@
  * From feature level 3 the clerk has every `may`, both rules restore, and EACH exempts forced
  * refunds and applies only while seller has no tier.
  * From level 5 seller has expiring credit, which shop grants and gets back. Payments are also
- * forced, holds are lowered, and both rules change.
+ * forced or chained through that credit, holds are lowered, and both rules change.
  */
 #ifndef TESTS_SUPPORT_OFFICE_H
 #define TESTS_SUPPORT_OFFICE_H

@@ -198,6 +198,18 @@ bool spending_none_frozen(const struct payment *payment, const struct plan *plan
            refuse(decision, CODE_ACCOUNT_FROZEN, 1);
 }
 
+bool spending_holds_too_much(const struct plan *plan)
+{
+    for (uint32_t i = 0; i < plan->accounts_count && !MUTANT("pending-overdraws-credit"); i++) {
+        const struct account *account = &plan->accounts[i];
+        if (account->main != 0 && account_held(account) > plan->held_before[i] &&
+            account_available(account) < 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void spending_refusal_merge(const struct payment *payment, struct decision *decision)
 {
     const uint32_t last = payment->legs_count - 1;

@@ -28,6 +28,9 @@ bool spending_accounts_open(const struct payment *payment, const struct plan *pl
 bool spending_none_frozen(const struct payment *payment, const struct plan *plan,
                           struct decision *decision);
 
+/* After hold_add_up: does the plan newly hold money that an expiring account does not have? */
+bool spending_holds_too_much(const struct plan *plan);
+
 /* Makes the refusal of a payment whose total was divided that of one leg, as it was sent. */
 void spending_refusal_merge(const struct payment *payment, struct decision *decision);
 

@@ -14,7 +14,7 @@
 #define SECOND_NS ((int64_t)1000000000)
 #define SELLER    model_account_name(OFFICE_SELLER)
 #define SHOP      model_account_name(OFFICE_SHOP)
-enum { RUNS = 60, ROUNDS = 300, AT_ONCE_MAX = 5, CASES = 19 };
+enum { RUNS = 60, ROUNDS = 300, AT_ONCE_MAX = 5, CASES = 21 };
 
 static struct office office;
 static struct outcome outcome;
@@ -204,6 +204,8 @@ static uint32_t cases_of(uint32_t id)
         done != NULL && one->follows == FIELD_RAISE,
         code == CODE_APPROVAL_NEEDED && one->follows == FIELD_RAISE,
         code == CODE_APPROVAL_NEEDED && one->follows == FIELD_CAPTURE,
+        code == CODE_APPROVAL_NEEDED && one->force && one->follows == FIELD_NONE,
+        approved && one->force && one->follows == FIELD_NONE && one->legs_count > 1,
         approved && one->force && one->follows == FIELD_NONE,
         approved && one->use_expiring && done->legs_count > 1,
         approved && done->use_expiring && one->follows == FIELD_REFUND,
