@@ -339,6 +339,9 @@ class Full(WebhookCase):
     def test_the_state_file_is_shared_with_release_0_4_0(self):
         self.share_state_file("4afd7926", 1)
 
+    def test_the_state_file_is_shared_with_release_0_5_0(self):
+        self.share_state_file("39622711", 1)
+
     def share_state_file(self, commit, old_version):
         self.new_ledger()
         open_books(self.client)

@@ -16,6 +16,7 @@ FIFTH, SIXTH = "4afd7926", "39622711"
 DATA, TRY_AGAIN, CONFIG = 65, 75, 78  # exit statuses
 ARCHIVES = pathlib.Path(TREE, "tests", "releases", "data")
 LIBRARIES = pathlib.Path(TREE, "tests", "releases", "libraries")
+PENDING_MADE_S = 4131302400  # 2100-12-01, so that the archived pending payment has not expired
 # The first release accepted amounts below 2^126. Later ones accept new amounts below 2^112.
 HUGE = 2 ** 124
 # A decomposed letter, the same letter composed, an emoji selector, a tab, and a trailing space.
@@ -118,6 +119,22 @@ def first_history(tag):
               payment(mint, vault, HUGE)),
         *[pay(f"bank:{tag}", f"shop:{tag}", 1, reference=tag + text) for text in ODD_REFERENCES],
     ]
+
+
+def pending_history(fingerprint):
+    """Under release 0.5.0 the last request waits for the approver with this key, and holds 500 of
+    an empty expiring account."""
+    return [
+        ("currency.create", {"code": "EUR", "scale": 2}),
+        *[account(name, "EUR") for name in ("acme", "revenue", "unused")],
+        account("acme:pack", "EUR", main="acme", pays="*", expires_at="2101-01-01T00:00:00Z",
+                expires_to="unused"),
+        ("user.create", {"id": "anna", "role": "read", "fingerprint": fingerprint}),
+        ("rule.create", {"id": "big", "debit": "acme", "currency": "EUR", "max": "1000",
+                         "approvers": ["anna"], "within_seconds": 60 * 86400}),
+        ("payment.create", legs_payment(leg("acme", "acme:pack", 2000),
+                                        leg("acme:pack", "revenue", 500),
+                                        force=True, reference="chain"))]
 
 
 async def send_all(client, requests):

@@ -10,7 +10,7 @@ from book import Book, Stream, check_stream
 from client import new_id, payment
 from cluster import wait_until
 from harness import case
-from releases import (DATA, FIFTH, FIRST, FOURTH, SECOND, THIRD, TRY_AGAIN, answers_to,
+from releases import (DATA, FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD, TRY_AGAIN, answers_to,
                       check_answers, check_odd_references, common_history, daemon, first_history,
                       questions_about, release_build, send_all, take_over)
 
@@ -110,10 +110,15 @@ async def the_fifth_release_is_upgraded_node_by_node(run):
     await upgraded_node_by_node(run, FIFTH, 4)
 
 
+@case(120, slow=True)
+async def the_sixth_release_is_upgraded_node_by_node(run):
+    await upgraded_node_by_node(run, SIXTH, 5)
+
+
 @case(90, slow=True)
 async def a_node_that_still_runs_an_earlier_release_is_backed_up(run):
     """The package is installed, and cron runs the new program, before the node is restarted."""
-    for commit in (FIFTH, FOURTH, SECOND, THIRD):
+    for commit in (SIXTH, FIFTH, FOURTH, SECOND, THIRD):
         cluster = run.cluster(nodes=1)
         cluster.build = release_build(commit)
         cluster.format()

@@ -60,6 +60,11 @@ async def release_4afd7926(run):
     await check(run, "4afd7926")
 
 
+@case(120, slow=True)
+async def release_39622711(run):
+    await check(run, "39622711")
+
+
 @case()
 async def only_additions_pass(_run):
     def paths(old, new):

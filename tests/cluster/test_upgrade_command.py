@@ -11,7 +11,7 @@ from pathlib import Path
 from book import Book, Stream, check_stream
 from cluster import free_ports, wait_until
 from harness import HERE, TREE, case
-from releases import CONFIG, FIFTH, FOURTH, THIRD, TRY_AGAIN, daemon, release_build
+from releases import CONFIG, FIFTH, FOURTH, SIXTH, THIRD, TRY_AGAIN, daemon, release_build
 from surroundings import UNIT
 
 FINAL_STATUSES = re.search(r"^RestartPreventExitStatus=(.*)", UNIT.read_text(), re.MULTILINE)[1]
@@ -149,7 +149,7 @@ async def all_machines_run_it_at_once_and_are_interrupted(run):
 
 @case(240, slow=True, sanitized=False)
 async def no_node_stops_while_another_is_down(run):
-    cluster = await old_cluster(run, FIFTH, tls=True,
+    cluster = await old_cluster(run, SIXTH, tls=True,
                                 top='# node 1 { client = "127.0.0.1:1" }')
     node = ["--node", f"127.0.0.1:{cluster.nodes[1].client_port}", "--ca", f"{cluster.pki}/ca.pem"]
     cluster.tool("access", "close", *node)

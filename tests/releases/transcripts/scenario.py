@@ -189,6 +189,27 @@ payledger erase --payment dated --related --dry-run --json
 payledger period zone off --json
 payledgerd proceed --config cluster.conf --node 1 --without 2
 """
+CREDIT = "--main card --pays shop --expires 2200-01-01 --expires-to bank"
+SINCE_39622711 = f"""
+payledger account open card EUR --json
+payledger account open card:bonus EUR {CREDIT} --json
+payledger account update card:bonus --expires 2199-01-01 --json
+payledger pay bank card:bonus 5.00 EUR {ID}91 --json
+payledger rule create card --debit card --max '9.00 EUR' --per total --counts-forced --json
+payledger rule update card --max '8.00 EUR' --json
+payledger mandate create app --id app:card --debit card --max '1.00 EUR' --json
+payledger mandate update app:card --max '2.00 EUR' --json
+payledger user update app --may force_pay,expire --json
+payledger pay card shop 1.00 EUR --use-expiring {ID}92 --json
+payledger reserve card shop '3.00 EUR' --use-expiring --for 1h --reference fuel {ID}93 --json
+payledger lower fuel '1.00 EUR' {ID}94 --json
+payledger capture-amount fuel '6.00 EUR' --force {ID}95 --json
+payledger pay card shop 2.00 EUR --force {ID}96 --json
+payledger pay card:bonus shop 2.00 EUR --force {ID}97 --json
+payledger payment get fuel --json
+payledger account get card --json
+payledger account list --main card --json
+"""
 DATED_CSV = "debit,credit,amount,currency,effective_at\nbank,shop,2.00,EUR,01/02/2020\n"
 
 
@@ -212,6 +233,14 @@ def commands(text):
         yield {**step, "measures": True} if words[1] in ("bench", "status") else step
 
 
+def preparations(text):
+    """The commands with which a page sets up the accounts of its next request."""
+    pattern = r"^\$ (?:for name in (.*); do )?(payledger .*) >/dev/null"
+    for names, line in re.findall(pattern, text, re.M):
+        for name in names.split() or [""]:
+            yield from commands(line.replace("$name", name))
+
+
 def documented(checkout):
     """The requests of the release's protocol page, which build on one another."""
     docs = pathlib.Path(checkout, "docs")
@@ -221,9 +250,10 @@ def documented(checkout):
         index = (methods / "README.md").read_text("utf-8")
         names = re.findall(r"^\d+\. \[.*\]\((.+)\)$", index, re.M)
         pages = [docs / "reference" / "protocol.md", *(methods / name for name in names)]
-    texts = re.findall(r"```json request\n(.*?)\n```",
-                       "".join(page.read_text("utf-8") for page in pages), re.S)
-    for number, text in enumerate(texts, 1):
+    parts = re.split(r"(?s)```json request\n(.*?)\n```",
+                     "".join(page.read_text("utf-8") for page in pages))
+    for number, (before, text) in enumerate(zip(parts[::2], parts[1::2]), 1):
+        yield from preparations(before)
         method = re.search(r'"method": ?"([^"]*)"', text)
         name = method.group(1) if method else ""
         # Subscriptions and logins need a WebSocket, changes of members need more nodes.
@@ -278,6 +308,7 @@ def steps(checkout, build):
     third = os.path.exists(os.path.join(checkout, "sdk"))
     fourth = os.path.exists(os.path.join(checkout, "sdk", "go"))
     fifth = os.path.exists(os.path.join(checkout, "docs", "internals", "reads.md"))
+    sixth = os.path.exists(os.path.join(checkout, "docs", "guides", "cards.md"))
     first = not third and not os.path.exists(os.path.join(checkout, "docs", "batch.md"))
     yield {"cluster": "new", "name": "cluster for the examples"}
     yield from documented(checkout)
@@ -299,6 +330,7 @@ def steps(checkout, build):
     if fifth:
         yield {"write": "dated.csv", "name": "dated.csv", "text": DATED_CSV}
         yield from commands(SINCE_4AFD7926)
+    yield from commands(SINCE_39622711 if sixth else "")
     yield {"metrics": "all", "name": "metrics"}
     yield {"methods": "all", "name": "methods"}
     yield from flags(build)
