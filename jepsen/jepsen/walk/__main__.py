@@ -29,7 +29,8 @@ async def walk(world: World) -> None:
     async def steps() -> None:
         await payer.open_accounts()
         events = Events(world, payer, backups, operator)
-        for _ in range(plan.STEPS):
+        world.step = plan.SCENARIO_STEPS if world.plan.scenario else 0
+        while world.step < plan.STEPS:
             await events.step()
         await Ending(world, payer, backups, operator).run()
     jobs = (world.watch(), world.watch_repairs(), world.join_new_disks(), payer.keep_paying(),

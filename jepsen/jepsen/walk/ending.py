@@ -134,7 +134,7 @@ class Ending:
         world = self.world
         unfit = absent | self._voteless() | self._strays()
         if self._strays():  # otherwise the released cases of `proceed` cover a faulty voter
-            unfit |= {fault.node for fault in world.unrepaired()}
+            unfit |= {fault.node for fault in world.unrepaired() if fault.kind != "dropped-writes"}
         return world.unstarved_s > self.helped_at + NO_QUORUM_S and \
             checks.may_lack_quorum(self._possible_voters(), unfit)
 

@@ -112,7 +112,7 @@ class Events:
         if world.step == STEPS - 1:
             weights |= {event: 12 * weights[event] for event in (self.lose_disk, self.aim)}
         # These would often keep the planned scenario from ever beginning.
-        if self.planned and not world.old() and world.step < STEPS // 2:
+        if self.planned and not world.old() and world.step < world.plan.scenario_at + 3:
             weights |= {self.shrink: 0, self.stale_ledger: 0, self.corrupt_ledger: 0}
         event, = self.rng.choices(list(weights), list(weights.values()))
         if self.planned and world.step >= world.plan.scenario_at and self.scenarios.may_begin():
@@ -268,8 +268,8 @@ class Events:
                 self.operator.replace(node, new_address=self.rng.random() < 0.5)
 
     async def scenario(self) -> None:
-        if await self.scenarios.run(self.planned or self.rng.choice(SCENARIOS)):
-            self.planned = None
+        name, self.planned = self.planned or self.rng.choice(list(SCENARIOS.values())), None
+        await self.scenarios.run(name)
 
     async def recover(self) -> None:
         """Ends the troubles of one node early."""

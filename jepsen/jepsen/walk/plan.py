@@ -6,7 +6,9 @@ import random
 STEPS = 14
 MACHINES = 5
 HOSTS = 2 * MACHINES  # each node has two addresses, so that a successor can get another one
-SCENARIOS = ("split", "roll_back", "drop_and_proceed", "drop_and_revive")
+# By the seed modulo 8, so that any eight walks in a row plan each scenario.
+SCENARIOS = {0: "drop_and_revive", 1: "split", 5: "drop_and_proceed", 7: "roll_back"}
+SCENARIO_STEPS = 3  # a walk with a scenario skips so many steps, to take about as long
 SHORT_WAIT_S = 3
 ENDLESS_WAIT = 0  # so that a needless wait is a failure
 
@@ -39,8 +41,7 @@ def draw(seed: int) -> Plan:
         leaves_at=rng.randrange(STEPS // 2, STEPS) if rng.random() < 0.4 else None,
         peer_wait_s=rng.choice((SHORT_WAIT_S, ENDLESS_WAIT)), snapshot_s=rng.choice((1, 1, 2, 5)),
         trailing=rng.choice((1, 4, 8)), wrong_clocks=rng.sample(numbers, len(numbers) // 2),
-        scenario=rng.choice(SCENARIOS) if rng.random() < 0.5 else None,
-        scenario_at=rng.randrange(STEPS // 3))
+        scenario=SCENARIOS.get(seed % 8), scenario_at=SCENARIO_STEPS + rng.randrange(3))
     if plan.scenario:  # it waits for snapshots
         plan.snapshot_s = min(plan.snapshot_s, 2)
     return plan

@@ -28,7 +28,7 @@ class Scenarios:
     def may_begin(self) -> bool:
         world = self.world
         return len(world.core) > 1 and self.meets_at is None and not (
-            world.old() or world.gone or self.operator.tasks or
+            world.old() or world.gone or world.copies or self.operator.tasks or
             any(fault.in_ledger for fault in world.unrepaired()) or
             any(node in world.strays for node in world.nodes))
 
@@ -39,16 +39,15 @@ class Scenarios:
             return False
         return (await world.leader().result("cluster.status")).get("spare") == len(world.nodes) // 2
 
-    async def run(self, name: str) -> bool:
-        """Returns whether the cluster became whole in time, so that the scenario could begin."""
+    async def run(self, name: str) -> None:
+        """Does nothing unless the cluster becomes whole in time."""
         world = self.world
         world.end(world.passing())
         if not await world.until(self._is_whole, SETTLE_S) or not self.may_begin():
-            return False
+            return
         world.note(f"SCENARIO {name}")
         world.counts[name.replace("_", " ")] += 1
         await getattr(self, name)()
-        return True
 
     def _divide(self) -> tuple[list[Machine], Machine, list[Machine]]:
         """Two minorities, and the node that makes a quorum with either."""
@@ -82,7 +81,7 @@ class Scenarios:
             return bool(world.present() and await self.payer.pay())
         if not await world.until(pays):
             raise Failure("quorum-does-not-pay", f"after {PATIENCE_S} s without {absent}")
-        await self._advance(world.present(), 0.25)
+        await self._advance(world.present(), 0.2)
         self.meets_at = min(world.step + self.rng.choice((0, 0, 1, 3)), STEPS - 1)
 
     async def split(self) -> None:
@@ -116,7 +115,7 @@ class Scenarios:
             for node, snapshot in snapshots.items():
                 disk.take_snapshot(node.data, snapshot)
         world.end(stopped)
-        await self._advance(absent, 0.75)
+        await self._advance(absent, 0.85)
         self.away = await self._switch_off(absent)
         held = self._cut_power(list(snapshots))
         await asyncio.sleep(WATCH_S)  # for the last responses and log lines
@@ -170,6 +169,10 @@ class Scenarios:
         if self.meets_at is None or world.step < self.meets_at:
             return
         self.meets_at = None
+        was_healthy = len(world.core) == len(world.nodes) > 1 and \
+            not (world.passing() or world.moving or world.copies or world.rejoining) and \
+            all(fault.begin < world.went_on_at for fault in world.unrepaired()) and \
+            await self.payer.pay()
         rivals = [node for node in world.rivals if node.process]
         for node in rivals:
             world.strays[node] = node.stored()
@@ -180,6 +183,9 @@ class Scenarios:
             await self._require_stored_by_quorum()
         else:
             await world.until(self._have_strays_ended, TRY_S)
+        if was_healthy and not await world.until(self.payer.pay):
+            raise Failure("quorum-stopped", f"nothing is paid {PATIENCE_S} s after the return of "
+                          f"{list(world.strays)}")
 
     async def _have_strays_ended(self) -> bool:
         return not any(node.process for node in self.world.strays)
@@ -200,10 +206,13 @@ class Scenarios:
         world = self.world
         followers = [node for node in world.present()
                      if node not in world.strays and node is not world.leader()]
-        if not followers or len(world.core) < len(world.nodes) or world.revived():
+        if not followers or len(world.core) < len(world.nodes) or world.revived() or \
+                world.rejoining or any(fault.lost_vote for fault in world.unrepaired()):
             return
-        world.disturb("paused", followers[0], 0)
-        if (ack := await world.until(self.payer.pay, TRY_S)) and not ack.by_rival:
+        paused = world.disturb("paused", followers[0], math.inf)
+        ack = await world.until(self.payer.pay, TRY_S)
+        if ack and not ack.by_rival:
             nodes = [node for node in world.nodes if uuid.UUID(ack.id).bytes in node.stored()]
             if len(nodes) <= len(world.nodes) // 2:
                 raise Failure("unstored-payment", f"only {nodes} have stored {ack.id}")
+        world.end([paused])
