@@ -36,7 +36,26 @@ struct consensus_peer {
 struct consensus_identity {
     struct digest cluster_id;
     uint64_t raft_id;
-    uint64_t run; /* a random number of this process, not 0; not in the data directory */
+};
+
+/* How often the voters were changed without a quorum before this term (consensus_force_voters). */
+static inline uint32_t consensus_era(uint64_t term)
+{
+    return term / RAFT_FORCED_TERMS < INT16_MAX ? (uint32_t)(term / RAFT_FORCED_TERMS) : INT16_MAX;
+}
+
+/* What a handshake says about its sender. Releases up to 0.5.0 say nothing: {0}. */
+struct consensus_standing {
+    uint64_t member_index; /* of its newest committed members if they list it, or else 0 */
+    uint32_t era;          /* of its last log entry; 0 before Raft runs */
+    bool pays;             /* it is part of a quorum that commits */
+};
+
+/* Identifies the log up to an entry, whatever the commands' results were. 0: not known. */
+struct consensus_stamp {
+    uint64_t id;     /* of the owner's last entry */
+    uint64_t seq;    /* of the last command */
+    int64_t time_ns; /* of that command */
 };
 
 /* A node's id in raft is its number, and in the upper half its life: 0 since `format`, else a
@@ -150,6 +169,14 @@ struct consensus_callbacks {
      * after it. False: this entry does not say. May be NULL.
      */
     bool (*entry_span)(const void *bytes, size_t size, uint64_t *first, uint64_t *next);
+    /* Turns the stamp of the entry before into that of this entry. May be NULL. */
+    void (*entry_stamp)(const void *bytes, size_t size, struct consensus_stamp *stamp);
+    /*
+     * An authenticated peer has sent a handshake, which either side may refuse. `is_replaced`: the
+     * peer has refused this incarnation as replaced. May be NULL.
+     */
+    void (*on_handshake)(void *data, uint32_t peer, const struct consensus_standing *theirs,
+                         bool is_replaced);
     /*
      * The leader's log differs from entries that were loaded at the start and are not applied yet,
      * although their indexes and terms match. Nothing was acknowledged. The owner gives up this log
@@ -162,6 +189,7 @@ struct consensus_options {
     uv_loop_t *loop;
     const char *dir; /* raft's own directory; made by consensus_format */
     struct consensus_identity identity;
+    uint64_t member_index; /* for handshakes before Raft runs: consensus_member_index */
     const struct consensus_peer *peers; /* all nodes, this one included; copied */
     uint32_t peers_count;
     char listen_host[HOST_BYTES_MAX + 1];
@@ -262,6 +290,8 @@ bool consensus_end_before(const struct consensus_end *a, const struct consensus_
 
 /* The term of the entry at index, if this node's log still has it or its snapshot ends there; 0. */
 uint64_t consensus_term_at(const struct consensus *consensus, uint64_t index);
+/* The stamp of the entry at index, or {0} if the log does not have that entry. */
+struct consensus_stamp consensus_stamp_at(const struct consensus *consensus, uint64_t index);
 /* The index of the newest snapshot, or 0. */
 uint64_t consensus_snapshot_index(const struct consensus *consensus);
 
@@ -333,6 +363,11 @@ void consensus_members(const struct consensus *consensus, struct consensus_membe
 bool consensus_is_member(const struct consensus_members *members, uint64_t raft_id);
 struct consensus_voters consensus_voters(const struct consensus *consensus);
 bool consensus_voters_have(const struct consensus_voters *voters, uint64_t raft_id);
+
+/* Updates the standing that this node's handshakes state. */
+void consensus_set_paying(struct consensus *consensus, bool pays);
+/* The member_index of a node whose Raft does not run, by the file `members` in Raft's directory. */
+uint64_t consensus_member_index(const char *dir, uint64_t raft_id);
 
 /* A node is reached there: it has said so itself. */
 void consensus_move(struct consensus *consensus, const struct consensus_peer *peer);

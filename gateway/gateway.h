@@ -108,10 +108,11 @@ struct cluster_node {
     bool takes_part;                         /* it votes and stores, as far as is known */
     bool lags;                               /* it is not known to be near the leader's index */
     bool stopping;
-    bool low_storage;  /* its disk or map is below the reserve */
-    bool refuses;      /* it leads, and has no room for payments */
-    bool runs_twice;   /* two processes have its identity */
-    uint32_t behind_s; /* what it applied last is so much older than what the leader did */
+    bool low_storage;       /* its disk or map is below the reserve */
+    bool refuses;           /* it leads, and has no room for payments */
+    bool runs_twice;        /* two processes have its identity */
+    bool has_other_history; /* it runs, but is ignored and so not reachable */
+    uint32_t behind_s;      /* what it applied last is so much older than what the leader did */
     uint32_t
         counters_count; /* the first so many of base/system/metrics.h; the others are not known */
     uint64_t counters[METRIC_COUNT];

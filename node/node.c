@@ -188,13 +188,6 @@ static void on_tick(uv_timer_t *handle)
 
 /* ---- options of the parts ------------------------------------------------------------------ */
 
-static struct consensus_identity node_identity(const struct node *node)
-{
-    struct consensus_identity identity = *datadir_identity(node->dir);
-    identity.run = node->run;
-    return identity;
-}
-
 void node_consensus_options(struct node *node, const struct config *config,
                             struct consensus_peer *peers, struct consensus_options *options)
 {
@@ -202,7 +195,7 @@ void node_consensus_options(struct node *node, const struct config *config,
     identity_peers(config, peers);
     *options = (struct consensus_options){.loop = &node->loop,
                                           .dir = datadir_raft_path(node->dir),
-                                          .identity = node_identity(node),
+                                          .identity = *datadir_identity(node->dir),
                                           .peers = peers,
                                           .peers_count = config->nodes_count,
                                           .listen_port = self->peer_listen_port,
@@ -217,6 +210,7 @@ void node_consensus_options(struct node *node, const struct config *config,
                                           .metrics = &node->metrics,
                                           .data = node};
     memcpy(options->listen_host, self->peer_listen_host, sizeof(options->listen_host));
+    options->member_index = consensus_member_index(options->dir, options->identity.raft_id);
     options->callbacks = node_consensus_callbacks();
 }
 

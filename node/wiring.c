@@ -100,6 +100,7 @@ void node_tick(struct node *node, uint64_t now_ns)
     read_index_tick(node, now_ns);
     confirm_tick(node, now_ns);
     waiver_tick(node, now_ns);
+    fence_tick(node, now_ns);
     told_tick(node);
     membership_tick(node, now_ns);
     gossip_tick(node, now_ns);
@@ -169,6 +170,7 @@ static void item_handle(struct node *node, uint32_t peer, bool is_member,
             proceed_heed(node, item->ticket, item->without);
         }
         break;
+    case LINK_HISTORY:
     case LINK_UNKNOWN:
         break;
     }
@@ -178,7 +180,8 @@ static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, siz
 {
     struct node *node = data;
     struct reader reader = reader_of(bytes, size);
-    if (node_meet(node, peer) == NULL) {
+    struct peer_state *sender = node_meet(node, peer);
+    if (sender == NULL) {
         return true;
     }
     /* A certificate may outlive its node's place in the cluster, or never have had one. */
@@ -188,7 +191,9 @@ static bool node_on_message(void *data, uint32_t peer, const uint8_t *bytes, siz
         if (link_item_read(&reader, &item) != STATUS_OK) {
             return false;
         }
-        item_handle(node, peer, is_member, &item);
+        if (fence_passes(node, sender, &item)) {
+            item_handle(node, peer, is_member, &item);
+        }
     }
     return true;
 }
@@ -207,6 +212,7 @@ static void node_on_link(void *data, uint32_t id, bool up)
         submit_leader_lost(node);
     }
     if (!up) {
+        peer->history.breaks++;
         forward_link_down(node, id);
     }
 }
@@ -241,6 +247,22 @@ static bool node_entry_span(const void *bytes, size_t size, uint64_t *first, uin
     return true;
 }
 
+static void node_entry_stamp(const void *bytes, size_t size, struct consensus_stamp *stamp)
+{
+    struct entry_header header;
+    struct reader items;
+    if (entry_read(bytes, size, &header, &items) != STATUS_OK) {
+        *stamp = (struct consensus_stamp){0};
+        return;
+    }
+    stamp->id = get_u64(header.id.bytes) ^ get_u64(header.id.bytes + 8);
+    if (header.count > 0) {
+        const bool is_void = stamp->seq != 0 && header.first_seq != stamp->seq + 1;
+        stamp->seq = is_void ? 0 : header.first_seq + header.count - 1;
+        stamp->time_ns = header.time_ns;
+    }
+}
+
 struct consensus_callbacks node_consensus_callbacks(void)
 {
     return (struct consensus_callbacks){.on_apply = core_on_apply,
@@ -257,5 +279,7 @@ struct consensus_callbacks node_consensus_callbacks(void)
                                         .on_change = short_log_on_change,
                                         .on_discard = discarded_log,
                                         .entry_span = node_entry_span,
+                                        .entry_stamp = node_entry_stamp,
+                                        .on_handshake = fence_on_handshake,
                                         .on_conflict = doubt_on_conflict};
 }

@@ -191,8 +191,8 @@ static bool contradicts(const struct consensus *consensus, const struct raft_app
 }
 
 /*
- * raft ends the process then, and it is right where the others have forgotten something. But one
- * forged message must not do that: while another leader is heard, such messages are dropped.
+ * The others have lost entries, so this node must keep them and stop. But one forged message must
+ * not end the process: while another leader is heard, such messages are dropped.
  */
 bool committed_contradicts(struct consensus *consensus, const struct raft_message *message)
 {
@@ -202,7 +202,10 @@ bool committed_contradicts(struct consensus *consensus, const struct raft_messag
         return false;
     }
     consensus->contradicted.now = true;
-    return consensus->contradicted.looks < CONTRADICTED_LOOKS;
+    if (consensus->contradicted.looks >= CONTRADICTED_LOOKS) {
+        fail_stop(EXIT_DIVERGED, "raft", GUARD_APPLIED_TEXT);
+    }
+    return true;
 }
 
 void committed_look(struct consensus *consensus)

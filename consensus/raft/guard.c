@@ -73,6 +73,8 @@ static int guard_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     if (error == 0) {
         guard->held = guard->stored.index;
         guard_loaded_take(guard, &loaded);
+        stamps_reset(&guard->stamps, loaded.start);
+        stamps_add(consensus_of(io), loaded.start, loaded.entries, loaded.count);
         guard_snapshot_keep(guard, *snapshot);
     }
     return error;
@@ -151,6 +153,7 @@ static int guard_append(struct raft_io *io, struct raft_io_append *request,
     struct guard *guard = guard_of(io);
     guard_loaded_continue(guard, entries, count);
     guard_change_announce(guard, entries, count);
+    stamps_add(consensus_of(io), guard->append_next, entries, count);
     struct guard_append *append = calloc(1, sizeof *append);
     if (append == NULL) {
         return guard_check(guard, RAFT_NOMEM, "appending to the log");
@@ -276,6 +279,7 @@ static int guard_put(struct raft_io *io, unsigned trailing, struct raft_io_snaps
         guard->put.installed = (struct consensus_end){snapshot->term, snapshot->index};
         guard->appended = guard->put.installed;
         guard->append_next = snapshot->index + 1; /* an install replaces the log */
+        stamps_reset(&guard->stamps, guard->append_next);
         guard->restored_index = snapshot->index;
         guard->restored_term = snapshot->term;
     }
@@ -576,6 +580,7 @@ void guard_close(struct guard *guard)
 {
     guard->closing = true;
     guard_loaded_forget(guard);
+    stamps_reset(&guard->stamps, 0);
     if (guard->watching) {
         guard->watching = false;
         uv_close((uv_handle_t *)&guard->watchdog, guard_watchdog_closed);

@@ -18,6 +18,10 @@
 
 enum { GUARD_PERIOD_MS = 1000 }; /* between two looks of the watchdog */
 
+#define GUARD_APPLIED_TEXT                                                                         \
+    "this node has applied entries that the leader does not have. Keep this data directory and "   \
+    "see docs/operations/recovery.md"
+
 /* The entries that were loaded at the start and are still in the log (guard_loaded.c). */
 struct guard_loaded {
     struct guard_print *prints; /* NULL once a leader's commands have continued them */
@@ -32,6 +36,12 @@ struct guard_snapshot {
     size_t members_size;
     uint8_t members[RAFT_CONFIGURATION_BYTES_MAX];
     uint8_t manifest[MANIFEST_BYTES];
+};
+
+/* The struct consensus_stamp of each entry from `start` on (stamps.c). */
+struct stamps {
+    raft_index start;
+    struct buffer list;
 };
 
 struct guard {
@@ -51,6 +61,7 @@ struct guard {
     uint64_t files_changes;        /* counts the operations that delete segments */
     struct flush_times flushes;    /* only while the watchdog runs */
     struct guard_loaded loaded;
+    struct stamps stamps;
     struct log_owner *owner; /* records each vote; may be NULL */
     raft_io_recv_cb recv;    /* raft's */
     raft_id heard_leader;    /* who last spoke as a leader, and in which term */

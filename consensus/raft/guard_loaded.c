@@ -124,9 +124,7 @@ static __attribute__((noreturn)) void conflict(const struct guard *guard, raft_i
         consensus->callbacks.on_conflict != NULL) {
         consensus->callbacks.on_conflict(consensus->data);
     }
-    fail_stop(EXIT_DIVERGED, "raft",
-              "this node has applied entries that the leader does not have. Keep this data "
-              "directory and see docs/operations/recovery.md");
+    fail_stop(EXIT_DIVERGED, "raft", GUARD_APPLIED_TEXT);
 }
 
 void guard_loaded_compare(struct guard *guard, const struct raft_append_entries *append)

@@ -133,7 +133,19 @@ bool changes_are_open(const struct raft *raft, raft_index index);
 /* Calls on_change if the entry at `at`, which the log is about to store, changes the voters. */
 void changes_announce(const struct consensus *consensus, struct consensus_end at);
 
+/* ---- incarnation.c */
+/* The endpoint's `judge`. */
+enum refusal incarnation_judge(struct endpoint *endpoint, const struct handshake *other);
+
+/* ---- stamps.c */
+/* Frees all stamps. The log's next entry gets this index. */
+void stamps_reset(struct stamps *stamps, raft_index start);
+/* These entries replace whatever the log had from `index` on. */
+void stamps_add(struct consensus *consensus, raft_index index, const struct raft_entry entries[],
+                size_t count);
+
 /* ---- members.c */
+bool members_have(const struct raft_configuration *members, uint64_t raft_id);
 struct consensus_voters members_voters(const struct raft_configuration *members);
 
 /* ---- sole_voter.c */

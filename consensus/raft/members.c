@@ -9,6 +9,16 @@
 #include "base/system/log.h"
 #include "consensus/raft/internal.h"
 
+bool members_have(const struct raft_configuration *members, uint64_t raft_id)
+{
+    for (unsigned i = 0; i < members->n; i++) {
+        if (members->servers[i].id == raft_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void consensus_members(const struct consensus *consensus, struct consensus_members *members)
 {
     const struct raft *raft = consensus->raft;
@@ -16,11 +26,8 @@ void consensus_members(const struct consensus *consensus, struct consensus_membe
     *members = (struct consensus_members){
         .settled = raft->configuration_uncommitted_index == 0,
         .index = raft->configuration_committed_index,
+        .has_self = members_have(&raft->configuration_committed, raft->id),
     };
-    for (unsigned i = 0; i < raft->configuration_committed.n; i++) {
-        members->has_self =
-            members->has_self || raft->configuration_committed.servers[i].id == raft->id;
-    }
     for (unsigned i = 0; i < raft->configuration.n && members->count < MEMBERS_MAX; i++) {
         const struct raft_server *server = &raft->configuration.servers[i];
         struct consensus_member *member = &members->list[members->count++];

@@ -428,5 +428,7 @@ enum status consensus_start_core(struct consensus *consensus,
         return STATUS_FOREIGN;
     }
     consensus->started = true;
+    consensus->endpoint.judge = incarnation_judge;
+    consensus_set_paying(consensus, false);
     return STATUS_OK;
 }

@@ -44,13 +44,18 @@ bool snapshot_meta_read(int dir_fd, const char *name, const char *suffix,
     return is_whole;
 }
 
-uint32_t snapshot_meta_count(const struct snapshot_meta *meta)
+bool snapshot_meta_decode(const struct snapshot_meta *meta, struct raft_configuration *members)
 {
     struct snapshot_meta copy = *meta; /* libraft's buffers are not const */
     const struct raft_buffer bytes = {copy.bytes + META_HEADER_BYTES,
                                       copy.size - META_HEADER_BYTES};
+    return meta->index != 0 && raft_configuration_decode(&bytes, members) == 0;
+}
+
+uint32_t snapshot_meta_count(const struct snapshot_meta *meta)
+{
     struct raft_configuration members;
-    if (meta->index == 0 || raft_configuration_decode(&bytes, &members) != 0) {
+    if (!snapshot_meta_decode(meta, &members)) {
         return 0;
     }
     const uint32_t count = members.n;

@@ -11,6 +11,8 @@
 
 enum { META_HEADER_BYTES = 32 };
 
+struct raft_configuration;
+
 struct snapshot_meta {
     uint64_t index; /* of the entry with these members; 0: they are not known */
     size_t size;
@@ -22,6 +24,8 @@ void snapshot_meta_update(struct snapshot_meta *meta, uint64_t index, struct tex
 /* The same from the file NAME + SUFFIX. False if it is missing, unreadable or corrupt. */
 bool snapshot_meta_read(int dir_fd, const char *name, const char *suffix,
                         struct snapshot_meta *meta);
+/* False if the members are not known. Otherwise the caller closes them. */
+bool snapshot_meta_decode(const struct snapshot_meta *meta, struct raft_configuration *members);
 /* How many members it lists, with a vote or without. 0 if they are not known. */
 uint32_t snapshot_meta_count(const struct snapshot_meta *meta);
 

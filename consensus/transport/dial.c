@@ -111,15 +111,18 @@ static const char *dial_judge(struct dial *dial, char text[REFUSAL_TEXT_BYTES])
         refusal_explain(refusal, &answer, text);
         return text;
     }
+    const bool is_peer = consensus_number(answer.from) == dial->peer->id;
+    if (is_peer) {
+        refusal = endpoint_check(dial->endpoint, &answer, stream_peer_node(dial->stream));
+    }
     if (answer.refusal != REFUSAL_NONE) {
         dial->endpoint->refused_by = answer.cluster_id;
         log_debug("peer", "node %u rejected this node", dial->peer->id);
         return refusal_text(answer.refusal);
     }
-    if (consensus_number(answer.from) != dial->peer->id) {
+    if (!is_peer) {
         return "a different node is listening at this address";
     }
-    refusal = endpoint_check(dial->endpoint, &answer, stream_peer_node(dial->stream));
     return refusal == REFUSAL_NONE ? NULL : refusal_text(refusal);
 }
 

@@ -106,6 +106,7 @@ enum status endpoint_open(struct endpoint *endpoint, const struct consensus_opti
     *endpoint = (struct endpoint){
         .loop = options->loop,
         .identity = options->identity,
+        .standing.member_index = options->member_index,
         .peers_count = options->peers_count,
         .metrics = options->metrics,
     };
@@ -213,7 +214,7 @@ struct handshake endpoint_handshake(const struct endpoint *endpoint, enum connec
         .cluster_id = endpoint->identity.cluster_id,
         .from = endpoint->identity.raft_id,
         .to = to,
-        .run = endpoint->identity.run,
+        .standing = endpoint->standing,
     };
 }
 
@@ -246,6 +247,11 @@ enum refusal endpoint_check(struct endpoint *endpoint, const struct handshake *o
     /* It may be about to join, or have joined since this node's cluster.conf was written. */
     if (endpoint_meet(endpoint, certificate_node) == NULL) {
         return REFUSAL_UNKNOWN;
+    }
+    const enum refusal refusal =
+        endpoint->judge != NULL ? endpoint->judge(endpoint, other) : REFUSAL_NONE;
+    if (refusal != REFUSAL_NONE || other->refusal != REFUSAL_NONE) {
+        return refusal;
     }
     /* Who asks before its raft runs may be a copy of an old disk, beside the node itself. */
     uint64_t *said = &endpoint->raft_ids[endpoint_peer_place(endpoint, certificate_node)];

@@ -19,6 +19,7 @@ struct endpoint {
     struct consensus_trust trust;
     uint32_t trip_ms; /* the longest round trip to a peer; 0: short or unknown */
     struct consensus_identity identity;
+    struct consensus_standing standing;
     struct consensus_peer peers[NODES_MAX];
     struct name names[NODES_MAX]; /* of the peers, in their places */
     uint64_t raft_ids[NODES_MAX]; /* as each peer last said in a handshake; 0: it never did */
@@ -28,6 +29,8 @@ struct endpoint {
     uint32_t references;     /* streams, timers and dials that still point here */
     /* Takes a message of a peer, and what the message owns. */
     void (*deliver)(struct endpoint *endpoint, struct raft_message *message);
+    /* May this incarnation of an authenticated peer connect? NULL: any may. */
+    enum refusal (*judge)(struct endpoint *endpoint, const struct handshake *other);
     void (*on_idle)(void *data);
     void *idle_data;
     uint64_t refusal_logged_ms;
@@ -73,7 +76,7 @@ uint64_t endpoint_raft_id(const struct endpoint *endpoint, uint32_t id);
 struct handshake endpoint_handshake(const struct endpoint *endpoint, enum connection_kind kind,
                                     uint64_t to);
 /* Is the other side who it must be? certificate_node comes from its verified certificate. Then its
- * raft id is noted. */
+ * raft id is noted, unless its handshake is a refusal. */
 enum refusal endpoint_check(struct endpoint *endpoint, const struct handshake *other,
                             uint32_t certificate_node);
 

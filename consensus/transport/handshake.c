@@ -22,7 +22,8 @@ void handshake_encode(const struct handshake *handshake, uint8_t frame[HANDSHAKE
     memcpy(frame + 8, handshake->cluster_id.bytes, DIGEST_BYTES);
     put_u64(frame + 40, handshake->from);
     put_u64(frame + 48, handshake->to);
-    put_u64(frame + 56, handshake->run);
+    const struct consensus_standing *standing = &handshake->standing;
+    put_u64(frame + 56, standing->member_index << 16 | standing->era << 1 | standing->pays);
 }
 
 enum refusal handshake_decode(const uint8_t frame[HANDSHAKE_BYTES], struct handshake *handshake)
@@ -45,7 +46,10 @@ enum refusal handshake_decode(const uint8_t frame[HANDSHAKE_BYTES], struct hands
     memcpy(handshake->cluster_id.bytes, frame + 8, DIGEST_BYTES);
     handshake->from = get_u64(frame + 40);
     handshake->to = get_u64(frame + 48);
-    handshake->run = get_u64(frame + 56);
+    const uint64_t standing = handshake->newest >= HANDSHAKE_STANDING ? get_u64(frame + 56) : 0;
+    handshake->standing = (struct consensus_standing){.member_index = standing >> 16,
+                                                      .era = (uint32_t)(standing >> 1 & INT16_MAX),
+                                                      .pays = (standing & 1) != 0};
     return REFUSAL_NONE;
 }
 

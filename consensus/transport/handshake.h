@@ -4,7 +4,7 @@
  * same frame, its own identity, and a refusal or none.
  *
  *     u32 magic | u8 oldest and u8 newest form that the sender speaks | u8 kind | u8 refusal |
- *     cluster id (32) | u64 raft id of the sender | u64 raft id of the receiver | u64 process
+ *     cluster id (32) | u64 raft id of the sender | u64 raft id of the receiver | u64 standing
  *
  * Its size and its first 8 bytes are the same in every form, so that programs that have none in
  * common can say so.
@@ -17,7 +17,8 @@
 enum {
     HANDSHAKE_BYTES = 64,
     HANDSHAKE_OLDEST = 5, /* forms that this program speaks */
-    HANDSHAKE_NEWEST = 5,
+    HANDSHAKE_NEWEST = 6,
+    HANDSHAKE_STANDING = 6, /* before this form, the last field was a random number */
     REFUSAL_TEXT_BYTES = 160
 };
 
@@ -41,6 +42,10 @@ enum connection_kind {
     REFUSAL(TARGET, "the connection is meant for another node")                                    \
     REFUSAL(BUSY, "too many handshakes, or shutting down")                                         \
     REFUSAL(REVOKED, "the certificate's key is revoked")                                           \
+    REFUSAL(                                                                                       \
+        REPLACED,                                                                                  \
+        "the node was replaced, and this data directory is its old one: switch that machine off")  \
+    REFUSAL(SECOND, "another incarnation of the node answers at its address: stop one of them")    \
     REFUSAL(OTHER, "a reason that this version does not know")
 
 enum refusal {
@@ -57,7 +62,7 @@ struct handshake {
     struct digest cluster_id;
     uint64_t from; /* raft ids */
     uint64_t to;   /* a mere number: whatever its life, but for raft */
-    uint64_t run;  /* of the sender's process */
+    struct consensus_standing standing;
 };
 
 void handshake_encode(const struct handshake *handshake, uint8_t frame[HANDSHAKE_BYTES]);

@@ -182,6 +182,9 @@ void core_on_role(void *data, enum consensus_role role, uint64_t term, uint32_t 
     metric_set(&node->metrics, METRIC_LEADER, role == ROLE_LEADER ? 1 : 0);
     if (became_leader) {
         metric_add(&node->metrics, METRIC_ELECTIONS, 1);
+        for (uint32_t i = 0; i < node->peers_count; i++) {
+            fence_compare(node, &node->peers[i]);
+        }
         if (MUTANT("no-barrier")) {
             epoch_begin(node);
         } else {

@@ -86,6 +86,7 @@ static void status_send(struct node *node, uint64_t now_ns)
     for (uint32_t i = 0; i < node->peers_count; i++) {
         clocks_tell(node, now_ns, status);
         gossip_trip_tell(&node->peers[i], clock_monotonic_ns(node->clock), status);
+        fence_send(node, &node->peers[i]);
         peer_item(node, node->peers[i].id, &item);
         told_send(node, &node->peers[i]);
     }
@@ -170,7 +171,7 @@ void gossip_on_status(struct node *node, uint32_t id, const struct link_status *
     }
     peer->heard_at_ns = now_ns;
     gossip_trip_hear(peer, status);
-    peer->answers = peer->link_up;
+    peer->answers = peer->link_up && fence_admits(node, peer);
     clocks_hear(node, peer, status);
     peer->status = *status;
     levels_compare(node);
@@ -239,6 +240,7 @@ static void node_fill_peer(const struct node *node, const struct peer_state *pee
                                  .stopping = (peer->status.flags & PEER_STOPPING) != 0,
                                  .low_storage = handover_peer_is_low(node, peer),
                                  .refuses = peer->status.room == ROOM_REFUSES,
+                                 .has_other_history = fence_peer_differs(node, peer),
                                  .runs_twice = told_runs_twice(peer, now_ns)};
     const uint64_t heard_ns =
         peer->heard_at_ns == 0 ? node->gossip->problems.begun_ns : peer->heard_at_ns;

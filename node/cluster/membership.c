@@ -4,6 +4,7 @@
  * meanwhile waits here, for MEMBERS_HOLD_MS and a round trip. The wait grows if that is not enough.
  */
 #include "node/cluster/cluster.h"
+#include "node/recovery/recovery.h"
 #include "node/request/request.h"
 
 #include "base/system/log.h"
@@ -203,7 +204,9 @@ static void removed_look(struct node *node, uint64_t now_ns)
     uint32_t in = 0;
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *peer = &node->peers[i];
-        if (peer_reachable(peer, now_ns) && has_newer_members(node, peer, &members)) {
+        if (fence_is_refused(node, peer)) {
+            out++;
+        } else if (peer_reachable(peer, now_ns) && has_newer_members(node, peer, &members)) {
             in += peer->log.lists;
             out += !peer->log.lists;
         }

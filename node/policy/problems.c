@@ -143,6 +143,12 @@ static int64_t certificate_ends(const struct seen *seen, const struct cluster_no
 
 static int64_t digest_differs(const struct seen *seen, const struct cluster_node *node, char *text)
 {
+    if (node->has_other_history) {
+        append(text, PROBLEM_TEXT_BYTES,
+               "node %u has another history than node %u: keep both data directories", node->id,
+               seen->status->node);
+        return 1;
+    }
     append(text, PROBLEM_TEXT_BYTES,
            "node %u's ledger differs from another's: it has seq %" PRIu64 " at index %" PRIu64,
            node->id, node->seq, node->index);
@@ -328,7 +334,7 @@ static const struct problem_row {
      clock_off},
     {"certificate_ends", HELP_RENEW, ABOUT_HEARD, PROBLEM_BEGIN_MS, -CERTIFICATE_WARN_DAYS *DAY_S,
      -CERTIFICATE_ERROR_DAYS *DAY_S, certificate_ends},
-    {"digest_differs", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, digest_differs},
+    {"digest_differs", HELP_PROBLEMS, ABOUT_ANY, 0, NEVER, 1, digest_differs},
     {"wrong_result", HELP_OUTVOTED, ABOUT_CLUSTER, 0, NEVER, 1, wrong_result},
     {"runs_twice", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, runs_twice},
     {"client_limited", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1, NEVER, client_limited},

@@ -43,7 +43,9 @@ bool problems_differ_show(struct cluster_status *status)
     bool any = false;
     for (uint32_t i = 0; i < status->nodes_count; i++) {
         const struct cluster_node *node = &status->nodes[i];
-        if (!problems_ledger_differs(status, node)) {
+        const bool explains_stop = node->has_other_history && !status->payments_accepted;
+        any = any || node->has_other_history;
+        if (!problems_ledger_differs(status, node) && !explains_stop) {
             continue;
         }
         any = true;

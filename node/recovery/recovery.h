@@ -27,6 +27,27 @@ void told_on_cut(void *data, const struct consensus_end *end);
 /* Raft's streams are read unless one of the reasons against it holds. */
 void node_pause_peers(struct node *node);
 
+/* ---- fence.c */
+void fence_open(struct node *node);
+/* Does not return if this node must give way to a quorum with another history. */
+void fence_tick(struct node *node, uint64_t now_ns);
+void fence_send(struct node *node, const struct peer_state *peer);
+/* Sees each item of a peer first. False: no other module may see it. */
+bool fence_passes(struct node *node, struct peer_state *peer, const struct link_item *item);
+/* Compares the peer's last report again. A new leader can tell more than a follower. */
+void fence_compare(struct node *node, struct peer_state *peer);
+/* on_handshake of consensus; its data is the node. */
+void fence_on_handshake(void *data, uint32_t id, const struct consensus_standing *theirs,
+                        bool is_replaced);
+/* May Raft hear this peer, and may requests be forwarded to it? */
+bool fence_admits(const struct node *node, const struct peer_state *peer);
+/* Is the peer running with another history? */
+bool fence_peer_differs(const struct node *node, const struct peer_state *peer);
+/* Does the peer refuse this incarnation as replaced? */
+bool fence_is_refused(const struct node *node, const struct peer_state *peer);
+/* Has a peer gone on with another history, while this node has no quorum? */
+bool fence_is_outdated(const struct node *node);
+
 /* ---- short_log.c */
 void short_log_open(struct node *node);
 /* Once Raft has loaded its log, before it hears a peer. */

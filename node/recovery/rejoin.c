@@ -110,15 +110,9 @@ static bool others_have_its_entries(const struct node *node, uint32_t asker)
 static bool leads_without(const struct node *node, uint32_t asker, uint64_t ledger_index)
 {
     /* A leader that counted on the asker does not know yet that it is none. */
-    const uint64_t now_ns = clock_monotonic_ns(node->clock);
-    uint32_t up = 1;
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        const struct peer_state *peer = &node->peers[i];
-        up += !peer->is_guest && peer_reachable(peer, now_ns) && peer->status.leader == node->id;
-    }
+    const bool leads = node_leads_quorum(node, clock_monotonic_ns(node->clock));
     /* A ledger that is further would pass over entries that it has never seen. */
-    return node->epoch_runs && up > node_voters(node) / 2 &&
-           consensus_last_applied(node->consensus) >= ledger_index &&
+    return leads && consensus_last_applied(node->consensus) >= ledger_index &&
            others_have_its_entries(node, asker);
 }
 

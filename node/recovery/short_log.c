@@ -12,6 +12,7 @@
 #include "node/datadir/directory.h"
 #include "node/datadir/log_repair.h"
 #include "node/datadir/run_marker.h"
+#include "node/policy/members.h"
 #include "node/policy/safe_end.h"
 
 #include <errno.h>
@@ -213,9 +214,49 @@ static const struct peer_state *newer_voter(const struct node *node, uint64_t no
     return newest;
 }
 
+/*
+ * Is the peer an incarnation from before the voter that a log with this end lists? A later one
+ * either has no vote in its own log, or has a log that goes beyond that list.
+ */
+static bool is_predecessor(const struct node *node, const struct peer_log *log,
+                           struct consensus_end listed)
+{
+    const struct lost_change lost = short_log_lost_change(node);
+    const bool votes = !log->stands_aside || consensus_voters_have(&log->voters, log->raft_id);
+    return votes && !consensus_voters_have(&lost.after, log->raft_id) &&
+           (consensus_end_before(&log->end, &listed) || consensus_end_before(&log->end, &lost.at));
+}
+
+/* A new disk is silent while it copies the ledger, but the log lists it beside the old one. */
+static bool is_being_replaced(const struct node *node, uint64_t raft_id)
+{
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    const struct consensus_voters voters = consensus_voters(node->consensus);
+    return consensus_voters_have(&voters, raft_id) && !lacks_change(node) &&
+           members_lives(&members, consensus_number(raft_id)) > 1 && !MUTANT("copying-awaited");
+}
+
+static struct log_report voter_report(struct node *node, uint64_t raft_id,
+                                      struct consensus_end listed, uint64_t now_ns)
+{
+    const uint32_t id = consensus_number(raft_id);
+    const struct peer_state *peer = node_peer(node, id);
+    if (peer == NULL ||
+        (peer->log.run != 0 && peer->log.raft_id != raft_id &&
+         is_predecessor(node, &peer->log, listed) && !MUTANT("predecessor-reports"))) {
+        return (struct log_report){.id = id};
+    }
+    struct log_report report = report_of(node, peer, raft_id, now_ns);
+    report.is_replaced =
+        report.is_replaced || (peer->log.run == 0 && is_being_replaced(node, raft_id));
+    return report;
+}
+
 static struct safe_end voters_judge(struct node *node, const struct consensus_voters *voters,
                                     bool needs_all, uint64_t now_ns)
 {
+    const struct peer_state *newer = newer_voter(node, now_ns);
     struct log_reports reports = {
         .term = node->short_log->term,
         .own = consensus_stored_end(node->consensus),
@@ -223,12 +264,11 @@ static struct safe_end voters_judge(struct node *node, const struct consensus_vo
         .votes = consensus_voters_have(voters, datadir_identity(node->dir)->raft_id),
         .needs_all = needs_all};
     for (uint32_t i = 0; i < voters->count; i++) {
-        const uint32_t id = consensus_number(voters->raft_ids[i]);
-        const struct peer_state *peer = node_peer(node, id);
-        if (id != node->id) {
+        const uint64_t raft_id = voters->raft_ids[i];
+        const bool is_newer = newer != NULL && consensus_voters_have(&newer->log.voters, raft_id);
+        if (consensus_number(raft_id) != node->id) {
             reports.others[reports.others_count++] =
-                peer != NULL ? report_of(node, peer, voters->raft_ids[i], now_ns)
-                             : (struct log_report){.id = id};
+                voter_report(node, raft_id, is_newer ? newer->log.end : reports.own, now_ns);
         }
     }
     return safe_end_find(&reports);

@@ -49,6 +49,7 @@ void told_open(struct node *node)
 {
     node->told = node_state_new(node, sizeof(*node->told));
     doubt_open(node);
+    fence_open(node);
     short_log_open(node);
     waiver_open(node);
     promote_open(node);
@@ -134,7 +135,8 @@ static void peer_note(struct node *node, struct peer_log *log)
 bool told_may_hear(void *data, uint32_t id)
 {
     const struct peer_state *peer = node_peer(data, id);
-    return (peer != NULL && peer->log.judged) || MUTANT("votes-unheard");
+    return (peer != NULL && peer->log.judged && fence_admits(data, peer)) ||
+           MUTANT("votes-unheard");
 }
 
 bool told_can_vote(const struct peer_state *peer)
@@ -395,7 +397,7 @@ static void accused_tick(struct node *node)
     node->told->led_ticks = 0;
     node_pause_peers(node);
     if (resumes) {
-        log_warn(PART, "the other nodes have no quorum: resuming with a log that counts as torn");
+        log_warn(PART, "no leader is reachable: resuming with a log that counts as torn");
         return;
     }
     log_error(PART,

@@ -65,6 +65,17 @@ struct peer_log {
     struct consensus_end accuses; /* farther than it does now; term 0: not so */
 };
 
+/* How another node's history compares with this one's (fence.c). */
+struct peer_history {
+    struct link_history report; /* its last one; {0}: none, as from an earlier release */
+    enum history_match match;   /* what this node found in that report */
+    bool is_forked;             /* that finding holds for as long as both processes run */
+    struct history_mark ahead;  /* the oldest reported position that this ledger has yet to reach */
+    uint64_t heard_ms;
+    uint64_t breaks;     /* of the link to it; each one requires a new comparison */
+    uint64_t refused_ms; /* when it last refused this incarnation as replaced; 0: never */
+};
+
 /* What is known of another node, from its LINK_STATUS. */
 struct peer_state {
     uint32_t id;
@@ -79,6 +90,7 @@ struct peer_state {
     struct link_status status;
     struct lag lag;
     struct peer_log log;
+    struct peer_history history;
     char client_address[ADDRESS_TEXT_BYTES];
     char peer_address[ADDRESS_TEXT_BYTES];
     char version[VERSION_BYTES_MAX + 1]; /* of its program; "": not heard yet */
@@ -153,6 +165,7 @@ struct node {
     struct core *core;
     struct divergence *diverge;
     struct doubt *doubt;
+    struct fence *fence;
     struct watched_files *files;
     struct config_watch *config_watch;
     struct footprint *footprint;
@@ -196,6 +209,8 @@ bool peer_is_heard(const struct peer_state *peer, uint64_t now_ns);
 bool peer_reachable(const struct peer_state *peer, uint64_t now_ns);
 /* Does this node or a reachable voter follow a leader? */
 bool node_leader_is_known(const struct node *node, uint64_t now_ns);
+/* Does this node's epoch run, and does a reachable quorum say that it follows this node? */
+bool node_leads_quorum(const struct node *node, uint64_t now_ns);
 /* Each STATUS_PERIOD_MS, on every node: who votes? */
 void membership_learn(struct node *node);
 

@@ -267,6 +267,44 @@ static void log_read(struct reader *reader, struct link_log *log)
     }
 }
 
+static void history_write(struct buffer *out, const struct link_history *history)
+{
+    write_u64(out, history->run);
+    write_u64(out, history->ticket);
+    write_u64(out, history->echo);
+    write_u8(out, (uint8_t)history->match);
+    write_u8(out, history->pays ? 1 : 0);
+    write_u64(out, history->term);
+    write_u64(out, history->ledger.index);
+    write_u64(out, history->ledger.seq);
+    write_u64(out, history->ledger.term);
+    write_u64(out, (uint64_t)history->ledger.time_ns);
+    end_write(out, &history->committed);
+    write_u64(out, history->committed_id);
+    end_write(out, &history->end);
+    write_u64(out, history->end_id);
+}
+
+static void history_read(struct reader *reader, struct link_history *history)
+{
+    history->run = read_u64(reader);
+    history->ticket = read_u64(reader);
+    history->echo = read_u64(reader);
+    const uint8_t match = read_u8(reader);
+    history->match = match < HISTORY_OTHER ? (enum history_match)match : HISTORY_OTHER;
+    history->pays = read_u8(reader) == 1;
+    history->term = read_u64(reader);
+    history->ledger.index = read_u64(reader);
+    history->ledger.seq = read_u64(reader);
+    history->ledger.term = read_u64(reader);
+    history->ledger.time_ns = (int64_t)read_u64(reader);
+    history->committed = end_read(reader);
+    history->committed_id = read_u64(reader);
+    history->end = end_read(reader);
+    history->end_id = read_u64(reader);
+    reader->failed = reader->failed || history->run == 0;
+}
+
 /* ---- requests and answers ------------------------------------------------------------------ */
 
 static void answer_write(struct buffer *out, const struct link_item *item)
@@ -390,6 +428,9 @@ static void body_write(struct buffer *out, const struct link_item *item)
         write_u8(out, item->known ? 1 : 0);
         digest_write(out, &item->digest);
         break;
+    case LINK_HISTORY:
+        history_write(out, &item->history);
+        break;
     case LINK_LOG:
         log_write(out, &item->log);
         break;
@@ -447,9 +488,7 @@ static void body_read(struct reader *reader, struct link_item *item)
     case LINK_REQUEST:
         item->ticket = read_u64(reader);
         item->bytes = rest_read(reader);
-        if (item->bytes.size > REQUEST_BYTES_MAX) {
-            reader->failed = true;
-        }
+        reader->failed = reader->failed || item->bytes.size > REQUEST_BYTES_MAX;
         break;
     case LINK_SHARE:
         item->share.slot = read_u16(reader);
@@ -470,6 +509,9 @@ static void body_read(struct reader *reader, struct link_item *item)
         item->seq = read_u64(reader);
         item->known = read_u8(reader) == 1;
         digest_read(reader, &item->digest);
+        break;
+    case LINK_HISTORY:
+        history_read(reader, &item->history);
         break;
     case LINK_LOG:
         log_read(reader, &item->log);
@@ -520,7 +562,7 @@ enum status link_item_read(struct reader *reader, struct link_item *item)
         return STATUS_PROTOCOL;
     }
     struct link_item read = {.kind =
-                                 kind <= LINK_TERM_TELL ? (enum link_item_kind)kind : LINK_UNKNOWN};
+                                 kind <= LINK_HISTORY ? (enum link_item_kind)kind : LINK_UNKNOWN};
     struct reader body = reader_of(bytes, size);
     body_read(&body, &read);
     if (body.failed) {

@@ -31,7 +31,8 @@ enum link_item_kind {
     LINK_SHARE = 12,    /* to the leader: the client whose requests follow */
     LINK_READ = 13,     /* a LINK_REQUEST for a timeless barrier, with the sender's confirmation */
     LINK_TERM_ASK = 14, /* the leader asks for a confirmation */
-    LINK_TERM_TELL = 15
+    LINK_TERM_TELL = 15,
+    LINK_HISTORY = 16 /* before each status, since 0.6.0 */
 };
 
 /* How far a node has applied the log (node/request/confirm.h). */
@@ -70,6 +71,31 @@ struct link_log {
     bool vouches;
     struct consensus_voters voters; /* as of `end`; none while a write is under way */
     struct lost_change lost;
+};
+
+enum history_match {
+    HISTORY_SAME,
+    HISTORY_OTHER_TAIL, /* the peer's log ends in another entry of the same term and index */
+    HISTORY_OTHER       /* the peer has committed entries that this history lacks */
+};
+
+/* A ledger's position. After a rebuild, the term and time may be those of its last record. */
+struct history_mark {
+    uint64_t index, seq, term;
+    int64_t time_ns;
+};
+
+/* What two nodes need to compare their histories (node/recovery/fence.c). */
+struct link_history {
+    uint64_t run;             /* as in struct link_log */
+    uint64_t ticket;          /* changes whenever the sender's link to the receiver breaks */
+    uint64_t echo;            /* the ticket of the receiver's last report, */
+    enum history_match match; /* and what the sender found in that report */
+    bool pays;                /* the sender is part of a quorum that commits */
+    uint64_t term;
+    struct history_mark ledger;
+    struct consensus_end committed, end; /* of its log */
+    uint64_t committed_id, end_id;       /* of the stamps there */
 };
 
 /* Disk and map of a node. */
@@ -135,6 +161,7 @@ struct link_item {
     uint32_t without; /* PROCEED: the awaited node; 0 up to release 0.4.0 */
     struct link_status status;
     struct link_log log;
+    struct link_history history;
     struct link_applied applied;
     struct scrub_finding finding;          /* FINDING_ASK */
     enum scrub_verdict verdict;            /* FINDING_TELL */

@@ -59,6 +59,16 @@ bool node_leader_is_known(const struct node *node, uint64_t now_ns)
     return is_known;
 }
 
+bool node_leads_quorum(const struct node *node, uint64_t now_ns)
+{
+    uint32_t up = 1;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        up += !peer->is_guest && peer_reachable(peer, now_ns) && peer->status.leader == node->id;
+    }
+    return node->epoch_runs && up > node_voters(node) / 2;
+}
+
 void membership_learn(struct node *node)
 {
     struct consensus_members members;

@@ -251,6 +251,10 @@ void copy_on_stream(void *data, uint32_t peer, struct stream *stream)
     static const struct stream_callbacks callbacks = {
         .on_data = copy_on_data, .on_drain = copy_on_drain, .on_close = copy_on_close};
     struct node *node = data;
+    if (fence_is_outdated(node)) { /* it would offer, or defend, a history that was given up */
+        stream_close(stream, STATUS_OK, 0);
+        return;
+    }
     struct copy_job *copy = copies_replace(node, peer) ? calloc(1, sizeof(*copy)) : NULL;
     if (copy == NULL) {
         log_warn(PART, "node %u requests a state transfer, but its previous ones are still closing",

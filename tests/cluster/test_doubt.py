@@ -4,7 +4,6 @@ import contextlib
 import glob
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 
@@ -216,21 +215,16 @@ async def the_last_node_with_a_payment_keeps_it(run):
     await pay(client, book, account, 30)
     await cluster.wait_equal()
     await rest(cluster, 1, 2, 3)
-    # Also that of a leader who was elected while they stopped: it may have written an entry.
-    term = max(int(one) for one in re.findall(r"\bterm=(\d+)", cluster.log_text(2)))
     for number in (1, 3):
         put_back(os.path.join(cluster.dir, f"old{number}"), cluster.data_dir(number))
         cluster.vouch(number, check=True)
     cluster.start(1, 3)
-    while (await cluster.status(await cluster.wait_leader()))["term"] <= term:
-        await rest(cluster, 1, 3)  # they have forgotten that term, too: in it they could lead twice
-        cluster.start(1, 3)
     client = await run.client(cluster, await cluster.wait_leader())
     await pay(client, book, account, 3)
     for _ in range(2):
         cluster.start(2)
         assert await cluster.wait_exit(2, 15) == DIVERGED_STATUS
-    assert "wants to truncate" in cluster.log_text(2), cluster.log_text(2)
+    assert "gone on with another history" in cluster.log_text(2), cluster.log_text(2)
     whole = cluster.daemon("check", "--config", cluster.config, "--node", "2")
     assert whole.returncode == 0, whole
     run.note(whole.stdout.strip())

@@ -11,14 +11,14 @@ VERSION_REFUSED = 2
 async def forms_of_the_handshake_are_compared(run):
     cluster = await run.started()
     cluster.kill(2)
-    for forms in ((6, 7), (1, 2)):
+    for forms in ((7, 8), (1, 2)):
         raw, answer = await peer_asks(cluster, 2, 1, hello(cluster, 2, 1, LINK, forms))
-        assert answer[:8] == b"PDER" + bytes([5, 5, LINK, VERSION_REFUSED]), answer
+        assert answer[:8] == b"PDER" + bytes([5, 6, LINK, VERSION_REFUSED]), answer
         assert await raw.ended()
         raw.close()
 
     async def said():  # of the first; such lines have a distance
-        return "requires handshake version 6, and this node supports 5" in cluster.log_text(1)
+        return "requires handshake version 7, and this node supports 6" in cluster.log_text(1)
     await wait_until("the log to name the forms", 10, said)
     raw, answer = await peer_asks(cluster, 2, 1, hello(cluster, 2, 1, LINK, (1, 9)))
     assert answer[7] == 0, "a form in common is enough"

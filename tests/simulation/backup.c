@@ -11,8 +11,9 @@
 #include <unistd.h>
 
 /* All that a node keeps beside raft's log; the identity first. */
-static const char *const names[] = {"identity",  "peers",   "needs-state", "copy-index",
-                                    "log-index", "log-cut", "doubt",       "ledger/data.mdb"};
+static const char *const names[] = {"identity",   "peers",     "needs-state",
+                                    "copy-index", "log-index", "log-cut",
+                                    "doubt",      "agreed",    "ledger/data.mdb"};
 
 struct file {
     uint8_t *bytes; /* NULL: absent */

@@ -410,7 +410,7 @@ static void download_end(struct attempt *attempt, enum download_result result)
             : result != DOWNLOAD_COMPLETE && result != DOWNLOAD_AGAIN && !attempt->is_suspect) {
         world_fail("node %u misjudges the journal of node %u", process->id, attempt->from->id);
     }
-    if (download->differing != 0 && !stale_begun()) {
+    if (download->differing != 0 && !stale_begun() && !process->is_apart) {
         world_fail("node %u has diverged without a fault", process->id);
     }
     if (result != DOWNLOAD_COMPLETE) {

@@ -11,6 +11,7 @@
 #include "tests/simulation/faults.h"
 #include "tests/simulation/oracle.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,6 +45,9 @@ void session_reply(struct session *session, struct text json)
 {
     struct process *process = process_current;
     assert(sessions[process->place] == session);
+    if (process->is_apart) {
+        return;
+    }
     struct written *reply = malloc(sizeof(*reply) + json.size + 1);
     assert(reply != NULL);
     reply->process = process;
@@ -161,7 +165,8 @@ static void answer_run(void *data)
 void gateway_answer(struct call *call)
 {
     struct process *process = process_current;
-    if (call->code == CODE_OK && call->kind == CALL_EXECUTE) {
+    process->served += process->is_apart && call->code == CODE_OK;
+    if (call->code == CODE_OK && call->kind == CALL_EXECUTE && !process->is_apart) {
         oracle_committed(call->seq);
     }
     faults_moment(MOMENT_ANSWER, process);
@@ -193,7 +198,7 @@ static void request_arrives(void *data)
 {
     struct request *request = data;
     struct process *process = request->process;
-    if (!process_serves(process) || process->life != request->life) {
+    if (!process_serves(process) || process->life != request->life || process->is_apart) {
         clients_lost(process->place, request->life);
         return;
     }
@@ -208,6 +213,17 @@ void door_send_as(struct process *process, struct sender sender, const char *tex
         .process = process, .life = process->life, .sender = sender, .text = strdup(text)};
     assert(request->text != NULL);
     world_after(door_delay(), NULL, request_arrives, request);
+}
+
+void door_send_apart(struct process *process, const char *method, const char *params)
+{
+    char text[256];
+    (void)snprintf(text, sizeof(text),
+                   "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"%s\",\"params\":%s}", method,
+                   params);
+    if (process->is_apart && process_serves(process)) {
+        process_enter(process, request_run, &(struct request){.process = process, .text = text});
+    }
 }
 
 void door_process_up(struct process *process)

@@ -12,5 +12,7 @@ void door_process_down(struct process *process);
 /* Sends a request, as whoever has logged in; user 0: nobody. Replies come to clients_receive, the
  * end of the connection to clients_lost. */
 void door_send_as(struct process *process, struct sender sender, const char *text);
+/* The clients do not reach a process that is apart. This does, and counts a success in `served`. */
+void door_send_apart(struct process *process, const char *method, const char *params);
 
 #endif

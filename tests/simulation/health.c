@@ -49,7 +49,11 @@ void health_watch(struct process *process, struct oracle_figures *figures)
     if (metric_get(metrics, METRIC_ENTRIES_VOID) != 0) {
         world_fail("node %u: a void entry", process->id);
     }
-    if (diverge_status(process->node).asking) {
+    bool has_fork = false;
+    for (uint32_t i = 0; i < processes_count; i++) {
+        has_fork = has_fork || processes[i].is_apart;
+    }
+    if (diverge_status(process->node).asking && !has_fork) {
         world_fail("node %u: the digest in the log is not its own", process->id);
     }
 }

@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { LOOK_MS = 300 };
 
@@ -88,6 +89,28 @@ void joins_replace(struct process *process)
     process->copied = true; /* its ledger may be ahead of its log */
     world_note("join", process->id, joins.count);
     process_start_after(process, dice_between(&joins.dice, 10, 3000) * MILLISECONDS);
+}
+
+struct process *joins_replace_machine(struct process *process)
+{
+    assert(processes_count == OLD_MACHINE);
+    process_end(process, DEATH_KILL);
+    struct process *old = &processes[OLD_MACHINE];
+    *old = (struct process){.id = process->id,
+                            .place = OLD_MACHINE,
+                            .slow = process->slow,
+                            .clock = process->clock,
+                            .config = process->config,
+                            .is_apart = true};
+    old->clock.data = old;
+    dice_seed(&old->dice, world.seed);
+    disk_format(&old->disk, processes_count);
+    disk_copy(&old->disk, &process->disk);
+    const size_t size = strlen(old->config.data);
+    (void)snprintf(old->config.data + size, sizeof(old->config.data) - size, ".%llu",
+                   (unsigned long long)joins.count);
+    joins_replace(process);
+    return old;
 }
 
 void joins_renew(struct process *process)

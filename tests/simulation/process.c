@@ -64,7 +64,8 @@ struct process *process_leader(void)
     struct process *leader = NULL;
     for (uint32_t i = 0; i < processes_count; i++) {
         struct process *process = &processes[i];
-        if (process_serves(process) && raft_state(process->consensus->raft) == RAFT_LEADER &&
+        if (process_serves(process) && !process->is_apart &&
+            raft_state(process->consensus->raft) == RAFT_LEADER &&
             (leader == NULL ||
              consensus_term(process->consensus) > consensus_term(leader->consensus))) {
             leader = process;
@@ -152,7 +153,8 @@ void __wrap_fail_stop(enum exit_status status, const char *part, const char *for
     }
     memcpy(process->reason, text, sizeof(text));
     process->exit_status = (int)status;
-    if (!is_expected(process, status)) {
+    process->held = process->held || process->is_apart;
+    if (!is_expected(process, status) && !(process->is_apart && status == EXIT_DIVERGED)) {
         world_fail("node %u stopped without a fault: %s: %s", process->id, part, text);
     }
     process_die(DEATH_STOP, text);
@@ -160,7 +162,8 @@ void __wrap_fail_stop(enum exit_status status, const char *part, const char *for
 
 void node_restart(struct node *node)
 {
-    if (diverge_status(node).outvoted && !stale_is(process_current)) {
+    process_current->held = process_current->held || process_current->is_apart;
+    if (diverge_status(node).outvoted && !stale_is(process_current) && !process_current->is_apart) {
         world_fail("node %u is outvoted without a fault", node->id);
     }
     process_current->restart = true;
@@ -188,7 +191,7 @@ static void work_run(void *data)
 static void wake(void *data)
 {
     struct node *node = data;
-    struct process *process = &processes[node->id - 1];
+    struct process *process = node->clock->data;
     if (!process->work_planned && process->consensus != NULL) {
         process->work_planned = true;
         uint64_t delay = dice_between(&world.dice, 1, 200) * MICROSECONDS;
@@ -249,7 +252,7 @@ static void tick_run(void *data)
     uint64_t period = TICK_MS + dice_below(&world.dice, TICK_SPREAD_MS);
     world_after(process_delay(process, period * MILLISECONDS), process, tick_run, process);
     node_tick(process->node, clock_monotonic_ns(&process->clock));
-    if (membership_is_removed(process->node) && !joins_removed(process)) {
+    if (membership_is_removed(process->node) && !joins_removed(process) && !process->is_apart) {
         world_fail("node %u takes itself for removed", process->id);
     }
     if (membership_is_removed(process->node)) {

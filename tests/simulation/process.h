@@ -14,6 +14,8 @@
 #include <setjmp.h>
 
 enum { PROCESSES_MAX = 5 };
+/* In a cluster of three, the place of a replaced machine that can run beside its successor. */
+enum { OLD_MACHINE = 3 };
 
 /* How a process ends. */
 enum death {
@@ -74,6 +76,9 @@ struct process {
     uint64_t copies;     /* how often a transfer replaced it, */
     uint64_t extensions; /* and how often one added records to it */
     bool held;           /* stays down until the end of a phase */
+    bool is_apart;       /* it is outside the history that the oracle follows (forks.h) */
+    bool dials_old;      /* its address of a replaced node leads to the old machine */
+    uint64_t served;     /* successful responses while it was apart */
 };
 
 extern struct process processes[PROCESSES_MAX];

@@ -3,37 +3,7 @@
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/steps.h"
-
-static struct process *begin_without_snapshots(void)
-{
-    for (uint32_t i = 0; i < processes_count; i++) {
-        processes[i].config.snapshot_bytes = RAFT_SNAPSHOT_BYTES;
-    }
-    return begin();
-}
-
-/* Runs until the node has this many voters in memory, and not one step further. */
-static void voters_await(const struct process *process, uint32_t count)
-{
-    const uint64_t end_ns = world.now_ns + WAIT_S * SECONDS;
-    while (!process_serves(process) || consensus_voters(process->consensus).count != count) {
-        if (world.now_ns >= end_ns || !world_step()) {
-            world_fail("scenario: node %u never has %u voters", process->id, count);
-        }
-    }
-}
-
-static void pay_one(struct process *process)
-{
-    const uint64_t before = oracle_seq();
-    for (uint32_t i = 0; oracle_seq() == before; i++) {
-        if (i == 1000) {
-            world_fail("scenario: node %u does not pay", process->id);
-        }
-        (void)clients_pay(process);
-        pass(5 * MILLISECONDS);
-    }
-}
+#include "tests/simulation/tails.h"
 
 /* Replaces a follower's disk, and returns that node when the leader proposes its vote. */
 static struct process *promotion_begin(struct process *leader)
@@ -144,4 +114,28 @@ void resizes_outdated_voters(struct dice *dice)
     wire_heal();
     revive(faulty);
     pay_one(leader_of(ALL));
+}
+
+/* A new disk is silent while it copies the ledger. A torn log must not wait for the old one. */
+void resizes_torn_during_copy(struct dice *dice)
+{
+    struct process *leader = begin();
+    struct process *fresh = other_than(bit(leader));
+    while (leader->disk.first <= MEMBERS_ENTRIES_BEHIND_MAX) { /* or the old vote goes at once */
+        pay_one(leader);
+    }
+    joins_replace(fresh);
+    for (uint32_t ms = 0; fresh->fetching == NULL; ms++) {
+        if (ms == 2 * WAIT_S * 1000) {
+            world_fail("scenario: node %u never copies the ledger", fresh->id);
+        }
+        pass(MILLISECONDS / 2);
+    }
+    process_pause(fresh, 2 * WAIT_S * SECONDS);
+    pass(dice_between(dice, 0, 2000) * MILLISECONDS);
+    kill_one(leader);
+    tails_tear(leader);
+    revive(leader);
+    pay_one(leader_of(ALL));
+    process_resume(fresh);
 }

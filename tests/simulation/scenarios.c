@@ -6,6 +6,7 @@
 #include "tests/simulation/backup.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/failovers.h"
+#include "tests/simulation/forks.h"
 #include "tests/simulation/joins.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/process.h"
@@ -404,6 +405,11 @@ static const struct scenario {
                  {"half-lost", 3, resizes_half_lost},
                  {"lost-removal", 3, resizes_lost_removal},
                  {"outdated-voters", 3, resizes_outdated_voters},
+                 {"older-point", 3, forks_older_point},
+                 {"split-site", 3, forks_split_site},
+                 {"old-boots-first", 3, forks_old_boots_first},
+                 {"old-beside-new", 3, forks_old_beside_new},
+                 {"torn-during-copy", 3, resizes_torn_during_copy},
                  {"round-trips", 3, failovers_round_trips},
                  {"deep-pipeline", 3, failovers_deep_pipeline},
                  {"dead-leader", 3, failovers_dead_leader},

@@ -3,6 +3,7 @@
 #define TESTS_SIMULATION_STEPS_H
 
 #include "tests/simulation/clients.h"
+#include "tests/simulation/oracle.h"
 #include "tests/simulation/process.h"
 #include "tests/simulation/wire.h"
 
@@ -81,6 +82,37 @@ static inline void pay_for(struct process *process, uint64_t seconds)
     for (uint64_t i = 0; i < 5 * seconds; i++) {
         (void)clients_pay(process);
         pass(200 * MILLISECONDS);
+    }
+}
+
+static inline struct process *begin_without_snapshots(void)
+{
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].config.snapshot_bytes = RAFT_SNAPSHOT_BYTES;
+    }
+    return begin();
+}
+
+/* Runs until the node has this many voters in memory, and not one step further. */
+static inline void voters_await(const struct process *process, uint32_t count)
+{
+    const uint64_t end_ns = world.now_ns + WAIT_S * SECONDS;
+    while (!process_serves(process) || consensus_voters(process->consensus).count != count) {
+        if (world.now_ns >= end_ns || !world_step()) {
+            world_fail("scenario: node %u never has %u voters", process->id, count);
+        }
+    }
+}
+
+static inline void pay_one(struct process *process)
+{
+    const uint64_t before = oracle_seq();
+    for (uint32_t i = 0; oracle_seq() == before; i++) {
+        if (i == 1000) {
+            world_fail("scenario: node %u does not pay", process->id);
+        }
+        (void)clients_pay(process);
+        pass(5 * MILLISECONDS);
     }
 }
 

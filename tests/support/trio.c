@@ -161,9 +161,7 @@ struct consensus_options trio_options(struct trio *trio, uint32_t id)
     struct consensus_options options = {
         .loop = &trio->loop,
         .dir = node->dir,
-        .identity = {.cluster_id = trio->cluster_id,
-                     .raft_id = id | (uint64_t)node->life << 32,
-                     .run = 100 + id},
+        .identity = {.cluster_id = trio->cluster_id, .raft_id = id | (uint64_t)node->life << 32},
         .peers = trio->peers,
         .peers_count = trio->count,
         .listen_host = "127.0.0.1",

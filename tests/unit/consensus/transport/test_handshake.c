@@ -11,7 +11,7 @@ static struct handshake example(void)
                               .refusal = REFUSAL_NONE,
                               .from = 7ULL << 32 | 7,
                               .to = 9,
-                              .run = 11};
+                              .standing = {.member_index = 11, .era = INT16_MAX, .pays = true}};
     memset(hello.cluster_id.bytes, 0xab, sizeof hello.cluster_id.bytes);
     return hello;
 }
@@ -25,7 +25,12 @@ static void frame_survives_the_way(void **state)
     handshake_encode(&sent, frame);
     assert_int_equal(handshake_decode(frame, &got), REFUSAL_NONE);
     assert_int_equal(got.kind, sent.kind);
-    assert_true(got.from == sent.from && got.to == 9 && got.run == 11);
+    assert_true(got.from == sent.from && got.to == 9);
+    assert_true(got.standing.member_index == 11 && got.standing.era == INT16_MAX &&
+                got.standing.pays);
+    frame[5] = HANDSHAKE_STANDING - 1; /* its last field is a random number */
+    assert_int_equal(handshake_decode(frame, &got), REFUSAL_NONE);
+    assert_true(got.standing.member_index == 0 && got.standing.era == 0 && !got.standing.pays);
     assert_memory_equal(got.cluster_id.bytes, sent.cluster_id.bytes, DIGEST_BYTES);
 }
 

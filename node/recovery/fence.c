@@ -1,0 +1,330 @@
+/*
+ * Keeps nodes with different histories apart. Raft assumes one history, so two nodes compare theirs
+ * before it hears them, and again with every status. A node that meets a paying quorum with another
+ * history gives way (docs/internals/fences.md).
+ */
+#include "node/recovery/recovery.h"
+
+#include "base/mutant.h"
+#include "base/system/log.h"
+#include "node/request/request.h"
+
+static const char *const PART = "history";
+
+enum {
+    /* A leader that was paused or cut off claims its quorum for up to PEER_SILENT_MS. */
+    RIVAL_LASTS_MS = 2 * PEER_SILENT_MS,
+    /* A peer that refuses this node is met only once in PEER_CONNECT_MS. */
+    RIVAL_GONE_MS = PEER_CONNECT_MS + PEER_SILENT_MS
+};
+
+struct fence {
+    bool pays;         /* this node is part of a quorum that commits */
+    uint32_t rival;    /* a node of a quorum to which this one must give way, */
+    uint64_t first_ms; /* met from then */
+    uint64_t last_ms;  /* until then */
+    bool keeps_ledger; /* only this node's log differs from that quorum's */
+    uint32_t era;      /* of a paying quorum, and above this node's */
+    uint64_t era_ms;   /* when one of its nodes was last heard */
+};
+
+void fence_open(struct node *node)
+{
+    node->fence = node_state_new(node, sizeof(*node->fence));
+}
+
+/* ---- comparing ------------------------------------------------------------------------------ */
+
+static struct history_mark ledger_mark(const struct node *node)
+{
+    const struct position at = ledger_thread_position(node->ledger_thread);
+    return (struct history_mark){at.index, at.seq, at.term, at.time_ns};
+}
+
+static uint32_t own_era(const struct node *node)
+{
+    return consensus_era(consensus_committed_end(node->consensus).term);
+}
+
+/* In one history, later records have a later index, and no earlier term or time. */
+static bool is_out_of_order(const struct history_mark *a, const struct history_mark *b)
+{
+    return a->seq < b->seq &&
+           (a->index >= b->index || a->term > b->term || a->time_ns > b->time_ns);
+}
+
+static bool lacks_entry(const struct node *node, uint64_t index, uint64_t id)
+{
+    const uint64_t own = consensus_stamp_at(node->consensus, index).id;
+    return index > consensus_last_index(node->consensus) || (own != 0 && id != 0 && own != id);
+}
+
+/* After a state transfer, a ledger is ahead of its node's log. */
+static bool lacks_records(const struct node *node, const struct history_mark *mark)
+{
+    const struct consensus_stamp own = consensus_stamp_at(node->consensus, mark->index);
+    return lacks_entry(node, mark->index, 0) ||
+           (own.seq != 0 && (own.seq != mark->seq || own.time_ns > mark->time_ns));
+}
+
+/* Do entries that both nodes know to be committed contradict each other? */
+static bool is_forked(const struct node *node, const struct peer_history *history)
+{
+    const struct link_history *theirs = &history->report;
+    const struct history_mark own = ledger_mark(node);
+    const uint64_t committed = consensus_committed_end(node->consensus).index;
+    return is_out_of_order(&own, &theirs->ledger) || is_out_of_order(&theirs->ledger, &own) ||
+           is_out_of_order(&own, &history->ahead) ||
+           (theirs->ledger.index <= committed && lacks_records(node, &theirs->ledger)) ||
+           (theirs->committed.index <= committed &&
+            lacks_entry(node, theirs->committed.index, theirs->committed_id));
+}
+
+/* A leader has all that was committed up to its term, and so has a log of a later term. */
+static enum history_match log_match(const struct node *node, const struct link_history *theirs)
+{
+    const struct consensus *consensus = node->consensus;
+    const bool leads = consensus_role(consensus) == ROLE_LEADER &&
+                       consensus_term(consensus) >= theirs->term &&
+                       consensus_term(consensus) >= theirs->ledger.term;
+    const bool is_later =
+        consensus_term_at(consensus, consensus_last_index(consensus)) > theirs->term;
+    if ((leads && lacks_records(node, &theirs->ledger)) ||
+        ((leads || is_later) && lacks_entry(node, theirs->committed.index, theirs->committed_id))) {
+        return HISTORY_OTHER;
+    }
+    const bool seems_same = theirs->end.term != 0 &&
+                            consensus_term_at(consensus, theirs->end.index) == theirs->end.term;
+    return seems_same && lacks_entry(node, theirs->end.index, theirs->end_id) ? HISTORY_OTHER_TAIL
+                                                                              : HISTORY_SAME;
+}
+
+static bool differs(const struct peer_history *history)
+{
+    return history->match != HISTORY_SAME || history->report.match != HISTORY_SAME;
+}
+
+static bool is_recent(const struct node *node, uint64_t at_ms, uint64_t limit_ms)
+{
+    return at_ms != 0 && clock_monotonic_ms(node->clock) - at_ms < limit_ms;
+}
+
+bool fence_peer_differs(const struct node *node, const struct peer_state *peer)
+{
+    return differs(&peer->history) && is_recent(node, peer->history.heard_ms, PEER_SILENT_MS);
+}
+
+void fence_compare(struct node *node, struct peer_state *peer)
+{
+    struct peer_history *history = &peer->history;
+    if (history->report.run == 0 || MUTANT("histories-uncompared")) {
+        return;
+    }
+    const enum history_match before = history->match;
+    history->is_forked = history->is_forked || is_forked(node, history);
+    /* An idle quorum only seems to lag. If it took the other's term, its era would be the same. */
+    const bool both_pay = node->fence->pays && history->report.pays &&
+                          !MUTANT("idle-quorum-lags") &&
+                          consensus_era(history->report.committed.term) != own_era(node);
+    history->match =
+        history->is_forked || both_pay ? HISTORY_OTHER : log_match(node, &history->report);
+    node->gossip_at_ns = history->match != before ? 0 : node->gossip_at_ns;
+}
+
+void fence_send(struct node *node, const struct peer_state *peer)
+{
+    const struct consensus *consensus = node->consensus;
+    const struct consensus_end committed = consensus_committed_end(consensus);
+    const uint64_t last = consensus_last_index(consensus);
+    const struct link_item item = {
+        .kind = LINK_HISTORY,
+        .history = {.run = node->run,
+                    .ticket = node->run + peer->history.breaks,
+                    .echo = peer->history.report.ticket,
+                    .match = peer->history.match,
+                    .pays = node->fence->pays,
+                    .term = consensus_term(consensus),
+                    .ledger = ledger_mark(node),
+                    .committed = committed,
+                    .committed_id = consensus_stamp_at(consensus, committed.index).id,
+                    .end = {consensus_term_at(consensus, last), last},
+                    .end_id = consensus_stamp_at(consensus, last).id}};
+    peer_item(node, peer->id, &item);
+}
+
+/* ---- whom this node hears ------------------------------------------------------------------- */
+
+/*
+ * A supervisor may restart the nodes that gave way. And nodes that only lag behind `proceed` can
+ * still be a quorum of the earlier voters, which would lead in a term of the later era.
+ */
+static bool may_form_second_quorum(const struct node *node, const struct peer_history *history)
+{
+    const struct fence *fence = node->fence;
+    return !fence->pays && !MUTANT("second-quorum-forms") &&
+           (is_recent(node, fence->last_ms, RIVAL_GONE_MS) ||
+            (is_recent(node, fence->era_ms, RIVAL_GONE_MS) && own_era(node) < fence->era &&
+             consensus_era(history->report.end.term) < fence->era));
+}
+
+bool fence_admits(const struct node *node, const struct peer_state *peer)
+{
+    const struct peer_history *history = &peer->history;
+    const bool is_compared = history->report.run == 0 || MUTANT("heard-before-compared") ||
+                             history->report.echo == node->run + history->breaks;
+    return is_compared && !differs(history) && !may_form_second_quorum(node, history);
+}
+
+/* A sole voter must hear a peer that may have gone on without it, because it then exits (told.c).
+ */
+static bool is_ignored(const struct node *node, const struct peer_state *peer)
+{
+    if (!differs(&peer->history) || node->voters != 1 || !node->votes) {
+        return differs(&peer->history);
+    }
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    const uint64_t term = peer->history.report.committed.term;
+    return !peer->history.report.pays && (consensus_era(term) < own_era(node) ||
+                                          term < consensus_term_at(node->consensus, members.index));
+}
+
+bool fence_is_outdated(const struct node *node)
+{
+    bool is_outdated = false;
+    for (uint32_t i = 0; i < node->peers_count && !node->fence->pays; i++) {
+        const struct link_history *theirs = &node->peers[i].history.report;
+        const uint32_t era = consensus_era(theirs->committed.term);
+        const bool is_later = era != own_era(node)
+                                  ? era > own_era(node)
+                                  : theirs->ledger.time_ns > ledger_mark(node).time_ns;
+        is_outdated = is_outdated || (is_later && fence_peer_differs(node, &node->peers[i]));
+    }
+    return is_outdated;
+}
+
+/* ---- giving way ----------------------------------------------------------------------------- */
+
+static void rival_meet(struct node *node, uint32_t id, bool keeps_ledger)
+{
+    struct fence *fence = node->fence;
+    const uint64_t now_ms = clock_monotonic_ms(node->clock);
+    const bool is_new = !is_recent(node, fence->last_ms, RIVAL_GONE_MS);
+    fence->first_ms = is_new ? now_ms : fence->first_ms;
+    fence->last_ms = now_ms;
+    fence->rival = id;
+    fence->keeps_ledger = keeps_ledger && (is_new || fence->keeps_ledger);
+}
+
+/* Returns whether a peer that says this is in a paying quorum of a later era. */
+static bool later_quorum_note(struct node *node, bool pays, uint32_t era)
+{
+    if (!pays || era <= own_era(node)) {
+        return false;
+    }
+    node->fence->era = era;
+    node->fence->era_ms = clock_monotonic_ms(node->clock);
+    return true;
+}
+
+static void report_take(struct node *node, struct peer_state *peer,
+                        const struct link_history *report)
+{
+    struct peer_history *history = &peer->history;
+    const bool differed = differs(history);
+    const bool is_answer = report->echo == node->run + history->breaks;
+    node->gossip_at_ns = report->ticket != history->report.ticket ? 0 : node->gossip_at_ns;
+    history->report = *report;
+    /* Otherwise the peer may have compared an earlier process of this node. */
+    history->report.match =
+        report->echo - node->run <= history->breaks ? report->match : HISTORY_SAME;
+    history->heard_ms = clock_monotonic_ms(node->clock);
+    fence_compare(node, peer);
+    const struct history_mark own = ledger_mark(node);
+    history->ahead = own.seq < history->ahead.seq ? history->ahead : report->ledger;
+    const uint32_t era = consensus_era(report->committed.term);
+    const bool prevails = later_quorum_note(node, report->pays, era) ||
+                          ((report->pays || MUTANT("yields-to-one")) &&
+                           (era == own_era(node) || MUTANT("era-ignored")));
+    if (!differs(history)) {
+        return;
+    }
+    peer->answers = false;
+    if (!differed) {
+        log_error(PART,
+                  "node %u has another history: it has seq %llu at index %llu, and this node seq "
+                  "%llu at index %llu. They ignore each other. Keep both data directories "
+                  "(docs/operations/recovery.md)",
+                  peer->id, (unsigned long long)report->ledger.seq,
+                  (unsigned long long)report->ledger.index, (unsigned long long)own.seq,
+                  (unsigned long long)own.index);
+    }
+    if (prevails) {
+        rival_meet(node, peer->id,
+                   !history->is_forked && own.index <= report->committed.index &&
+                       (!is_answer || report->match != HISTORY_OTHER));
+    }
+}
+
+bool fence_passes(struct node *node, struct peer_state *peer, const struct link_item *item)
+{
+    const uint64_t run = item->kind == LINK_HISTORY ? item->history.run : item->log.run;
+    if (run != 0 && run != peer->history.report.run) { /* a restart can replace the ledger */
+        peer->history = (struct peer_history){.breaks = peer->history.breaks};
+    }
+    if (item->kind == LINK_HISTORY) {
+        report_take(node, peer, &item->history);
+    }
+    return !is_ignored(node, peer);
+}
+
+/* A refused incarnation gets no report. Two quorums of different eras are two histories. */
+void fence_on_handshake(void *data, uint32_t id, const struct consensus_standing *theirs,
+                        bool is_replaced)
+{
+    struct node *node = data;
+    struct peer_state *peer = node_peer(node, id);
+    if (later_quorum_note(node, theirs->pays, theirs->era) && (is_replaced || node->fence->pays)) {
+        rival_meet(node, id, false);
+    }
+    if (peer != NULL && is_replaced && (theirs->pays || !node->fence->pays)) {
+        peer->history.refused_ms = clock_monotonic_ms(node->clock);
+    }
+}
+
+bool fence_is_refused(const struct node *node, const struct peer_state *peer)
+{
+    return is_recent(node, peer->history.refused_ms, RIVAL_GONE_MS);
+}
+
+/* A sole voter does not count, because a single node must never stop a quorum. */
+static bool is_paying(struct node *node, uint64_t now_ns)
+{
+    const struct peer_state *leader = node_peer(node, node->leader);
+    return leader == NULL ? node->voters > 1 && node_leads_quorum(node, now_ns)
+                          : peer_reachable(leader, now_ns) && leader->history.report.pays &&
+                                !differs(&leader->history) &&
+                                consensus_committed_end(node->consensus).term == node->term;
+}
+
+void fence_tick(struct node *node, uint64_t now_ns)
+{
+    struct fence *fence = node->fence;
+    fence->pays = is_paying(node, now_ns);
+    consensus_set_paying(node->consensus, fence->pays);
+    if (fence->last_ms - fence->first_ms < RIVAL_LASTS_MS || MUTANT("never-yields")) {
+        return;
+    }
+    if (fence->keeps_ledger && !fence->pays) {
+        log_error(PART,
+                  "an entry of this node's log is not in the history of node %u's quorum: the log "
+                  "has stale or foreign files. The entry is not acknowledged",
+                  fence->rival);
+        doubt_on_conflict(node);
+    }
+    fail_stop(EXIT_DIVERGED, PART,
+              "node %u is in a quorum that has gone on with another history. This node may have "
+              "payments up to seq %llu that the others lack. Keep this data directory, and do not "
+              "start it again (docs/operations/recovery.md)",
+              fence->rival, (unsigned long long)ledger_mark(node).seq);
+}

@@ -1,0 +1,304 @@
+#include "tests/simulation/forks.h"
+
+#include "tests/simulation/backup.h"
+#include "tests/simulation/door.h"
+#include "tests/simulation/joins.h"
+#include "tests/simulation/operator.h"
+#include "tests/simulation/steps.h"
+
+#include <stdio.h>
+
+enum { TURN_MS = 50, TURNS_PER_S = 1000 / TURN_MS, MEETING_S = 10 };
+
+static void write_apart(struct process *process)
+{
+    static uint32_t number;
+    char params[64];
+    (void)snprintf(params, sizeof(params), "{\"code\":\"F%u\",\"scale\":2}", number++);
+    door_send_apart(process, "currency.create", params);
+}
+
+static void write_apart_until(struct process *process, uint64_t count)
+{
+    const uint64_t wanted = process->served + count;
+    for (uint32_t turn = 0; process->served < wanted; turn++) {
+        if (turn == WAIT_S * TURNS_PER_S) {
+            world_fail("scenario: node %u does not write its own history", process->id);
+        }
+        write_apart(process);
+        pass(TURN_MS * MILLISECONDS);
+    }
+}
+
+static void pair_cut(const struct process *one, const struct process *other, bool cut)
+{
+    wire_cut(one->place, other->place, cut);
+    wire_cut(other->place, one->place, cut);
+}
+
+static void all_kill(void)
+{
+    for (uint32_t i = 0; i < processes_count; i++) {
+        process_end(&processes[i], DEATH_KILL);
+    }
+}
+
+static void joins_await(void)
+{
+    for (uint32_t i = 0; !joins_are_done(); i++) {
+        if (i == 2 * WAIT_S) {
+            world_fail("scenario: a replacement does not end");
+        }
+        pass(SECONDS);
+    }
+}
+
+static void apart_replace(struct process *process)
+{
+    process_end(process, DEATH_KILL);
+    process->is_apart = process->held = process->dials_old = false;
+    joins_replace(process);
+}
+
+static void leader_require(const struct process *leader, uint64_t term)
+{
+    if (process_leader() != leader || consensus_term(leader->consensus) != term) {
+        world_fail("scenario: a returning machine has stopped leader %u", leader->id);
+    }
+}
+
+/* The history that will be lost, with as many terms as the next one or more. */
+static void lost_history_write(struct process *returning, struct dice *dice)
+{
+    for (uint64_t terms = dice_between(dice, 1, 2); terms > 0; terms--) {
+        all_kill();
+        for (uint32_t i = 0; i < processes_count; i++) {
+            processes[i].is_apart = true;
+            revive(&processes[i]);
+        }
+        write_apart_until(returning, UINT64_C(1) << dice_below(dice, 7));
+        pass(2 * SECONDS);
+    }
+}
+
+/* The node must give way before it acknowledges or serves anything, and not disturb the others. */
+static void return_watch(struct process *returning, uint64_t fork_index, bool is_idle)
+{
+    struct process *leader = process_leader();
+    const uint64_t term = consensus_term(leader->consensus);
+    const uint64_t served = returning->served;
+    wire_heal();
+    revive(returning);
+    for (uint32_t turn = 0; !returning->held; turn++) {
+        if (turn == WAIT_S * TURNS_PER_S) {
+            world_fail("scenario: node %u stays with another history", returning->id);
+        }
+        if (!is_idle && turn % 4 == 0) {
+            (void)clients_pay(leader);
+        }
+        door_send_apart(returning, "currency.list", "{}");
+        pass(TURN_MS * MILLISECONDS);
+        leader_require(leader, term);
+        if (consensus_acknowledged_end(leader->consensus, returning->raft_id).index > fork_index) {
+            world_fail("scenario: node %u acknowledges entries of another history", returning->id);
+        }
+        if (returning->served != served) {
+            world_fail("scenario: node %u serves a read of another history", returning->id);
+        }
+    }
+}
+
+/* All nodes but one go on from snapshots of their volumes. That node was down or only cut off. */
+void forks_older_point(struct dice *dice)
+{
+    pay_one(begin());
+    pass(2 * SECONDS);
+    all_kill();
+    struct process *returning = &processes[dice_below(dice, processes_count)];
+    struct backup *backups[PROCESSES_MAX] = {0};
+    const uint64_t fork_index = disk_last(&returning->disk);
+    for (uint32_t i = 0; i < processes_count; i++) {
+        backups[i] = &processes[i] != returning ? backup_take(&processes[i]) : NULL;
+    }
+    lost_history_write(returning, dice);
+    const uint32_t others = ALL & ~bit(returning);
+    only_among(others);
+    if (dice_chance(dice, 60)) {
+        process_end(returning, DEATH_KILL);
+    }
+    for (uint32_t i = 0; i < processes_count; i++) {
+        if (backups[i] != NULL) {
+            process_end(&processes[i], DEATH_KILL);
+            backup_put_back(&processes[i], backups[i], BACKUP_MACHINE);
+            processes[i].is_apart = processes[i].rotten = false;
+            revive(&processes[i]);
+        }
+    }
+    if (dice_chance(dice, 30)) {
+        struct process *first = leader_of(others);
+        pay_one(first);
+        process_end(first, DEATH_KILL);
+        revive(first);
+    }
+    for (uint64_t count = UINT64_C(1) << dice_below(dice, 8); count > 0; count--) {
+        pay_one(leader_of(others));
+    }
+    return_watch(returning, fork_index, dice_chance(dice, 30));
+    apart_replace(returning);
+}
+
+static void lead_give(void *process)
+{
+    consensus_resign(((struct process *)process)->consensus, "scenario");
+}
+
+/* Writes to both sides. Returns how many requests the side that is apart has acknowledged. */
+static uint64_t sides_write(struct process *old, struct process *third, uint32_t seconds)
+{
+    struct process *leader = process_leader();
+    const uint64_t term = consensus_term(leader->consensus);
+    const uint64_t served = old->served + third->served;
+    for (uint32_t i = 0; i < seconds * 5; i++) {
+        /* A follower may forward the write to the other side. */
+        struct process *writer = process_serves(old) && old->node->epoch_runs ? old : third;
+        if (process_serves(writer) && writer->node->epoch_runs) {
+            write_apart(writer);
+        }
+        (void)clients_pay(leader);
+        pass(200 * MILLISECONDS);
+        leader_require(leader, term);
+    }
+    return old->served + third->served - served;
+}
+
+/*
+ * Two nodes are cut off and keep paying. The operator replaces one of them, and runs `proceed`.
+ * Then any of the links between the sides heal.
+ */
+void forks_split_site(struct dice *dice)
+{
+    pay_one(begin());
+    struct process *first = &processes[dice_below(dice, processes_count)];
+    struct process *fresh = other_than(bit(first));
+    struct process *third = other_than(bit(first) | bit(fresh));
+    while (disk_last(&first->disk) < oracle_figures().last_index) {
+        (void)world_step();
+    }
+    process_end(third, DEATH_KILL);
+    struct process *old = joins_replace_machine(fresh);
+    third->is_apart = third->dials_old = true;
+    only_among(ALL & ~bit(third));
+    pair_cut(first, old, true);
+    revive(old);
+    revive(third);
+    write_apart_until(third, UINT64_C(1) << dice_below(dice, 7));
+    third->held = true; /* as the operator believes */
+    if (!operator_sees_through(third, 2 * (uint64_t)WAIT_S) || process_leader() == NULL) {
+        world_fail("scenario: node %u does not go on", first->id);
+    }
+    if (sides_write(old, third, (uint32_t)dice_between(dice, 1, 12)) == 0) {
+        world_fail("scenario: only one side pays");
+    }
+    if (dice_chance(dice, 50)) {
+        process_enter(process_leader(), lead_give, process_leader());
+        pass(2 * SECONDS);
+    }
+    const uint64_t healed = dice_between(dice, 1, 7);
+    const bool seems_to_lag = dice_chance(dice, 50);
+    while (seems_to_lag && first->disk.first < 2 * disk_last(&third->disk)) {
+        pay_one(first);
+    }
+    pair_cut(old, third, dice_chance(dice, 40)); /* then they have no leader when the sides meet */
+    pass(2 * SECONDS);
+    pair_cut(first, third, (healed & 1) == 0);
+    pair_cut(first, old, (healed & 2) == 0);
+    pair_cut(fresh, third, (healed & 4) == 0);
+    (void)sides_write(old, third, 1);
+    pair_cut(old, third, false);
+    (void)sides_write(old, third, MEETING_S - 1);
+    if (sides_write(old, third, 2) != 0) {
+        world_fail("scenario: both sides acknowledge %d s after they met", MEETING_S);
+    }
+    wire_heal();
+    revive(old); /* as Kubernetes does after any exit */
+    revive(third);
+    if (sides_write(old, third, MEETING_S) != 0) {
+        world_fail("scenario: both sides acknowledge after a restart");
+    }
+    process_end(old, DEATH_KILL);
+    apart_replace(third);
+}
+
+/* In half of the seeds, the old machine has itself joined once. */
+static struct process *machine_replace(struct process *process, struct dice *dice)
+{
+    if (dice_chance(dice, 50)) {
+        joins_replace(process);
+        joins_await();
+        pass(SECONDS);
+    }
+    return joins_replace_machine(process);
+}
+
+/*
+ * The leader commits a payment with a new machine, and loses it in a power cut. It may lose the
+ * replacement too. The old machine boots first, and its log must not end the wait.
+ */
+void forks_old_boots_first(struct dice *dice)
+{
+    struct process *leader = begin_without_snapshots();
+    struct process *fresh = other_than(bit(leader));
+    struct process *lagging = other_than(bit(leader) | bit(fresh));
+    struct process *old = machine_replace(fresh, dice);
+    voters_await(leader, 2);
+    voters_await(leader, 3);
+    pass(dice_below(dice, 2) * 2 * SECONDS);
+    kill_one(lagging);
+    pay_one(leader);
+    const uint64_t written = ledger_written(leader->node->ledger).index;
+    kill_one(leader);
+    kill_one(fresh);
+    disk_cut(&leader->disk, written);
+    leader->rotten = true;
+    leader->config.peer_wait_seconds = 0;
+    leader->dials_old = lagging->dials_old = true;
+    revive(leader);
+    revive(lagging);
+    revive(old);
+    pass(dice_between(dice, 5, 15) * SECONDS);
+    if (process_leader() != NULL) {
+        world_fail("scenario: the old machine of node %u stands in for the new one", old->id);
+    }
+    process_end(old, DEATH_KILL);
+    all_kill();
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].dials_old = false;
+        revive(&processes[i]);
+    }
+    pay_one(leader_of(ALL));
+}
+
+/* The old machine boots at another address, before or after its replacement is committed. */
+void forks_old_beside_new(struct dice *dice)
+{
+    struct process *leader = begin_without_snapshots();
+    const uint64_t term = consensus_term(leader->consensus);
+    struct process *fresh = other_than(bit(leader));
+    struct process *old = machine_replace(fresh, dice);
+    const struct peer_state *peer = node_peer(leader->node, fresh->id);
+    while (peer->log.raft_id != fresh->raft_id || !peer->answers) {
+        pass(TURN_MS * MILLISECONDS);
+    }
+    pass(dice_below(dice, 10) * SECONDS);
+    revive(old);
+    for (uint32_t ms = 0; !old->held; ms++) {
+        if (ms == WAIT_S * 1000) {
+            world_fail("scenario: the old machine of node %u never stops", old->id);
+        }
+        pass(MILLISECONDS);
+        leader_require(leader, term);
+        if (peer->log.raft_id != fresh->raft_id) {
+            world_fail("scenario: the old machine of node %u displaces the new one", old->id);
+        }
+    }
+}
