@@ -152,12 +152,12 @@ class Ending:
         world = self.world
         if await self.payer.pay():
             return True
-        absent = {node.number for node in (gone, *world.stranded)}
+        absent = {gone.number} | self._strays()
         if checks.may_lack_quorum(self._possible_voters(), absent) or self._has_no_way_on(absent):
             world.note(f"no quorum may be left without the nodes {sorted(absent)}")
             world.counts["no quorum left"] += 1
             return True
-        await self._help(absent | self._strays())
+        await self._help(absent)
         return False
 
     async def _healed(self) -> bool:

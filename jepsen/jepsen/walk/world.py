@@ -413,6 +413,10 @@ class World:
                     self.apart_at = self.unstarved_s
             elif node in self.core and not self.is_faulty(node):
                 node.has_voted = True
+        # Rivals need only give way to a quorum, which a node that repairs itself may prevent.
+        if self.copies or self.rejoining or \
+                any(fault.begin > self.went_on_at for fault in self.unrepaired()):
+            self.apart_at = self.unstarved_s
         for former in self.revived():
             self._supervise_former(former)
         for node in self.nodes + self.removed:
