@@ -364,6 +364,8 @@ bool consensus_is_member(const struct consensus_members *members, uint64_t raft_
 struct consensus_voters consensus_voters(const struct consensus *consensus);
 bool consensus_voters_have(const struct consensus_voters *voters, uint64_t raft_id);
 
+/* The era of the last entry that this node knows to be committed. */
+uint32_t consensus_committed_era(const struct consensus *consensus);
 /* Updates the standing that this node's handshakes state. */
 void consensus_set_paying(struct consensus *consensus, bool pays);
 /* The member_index of a node whose Raft does not run, by the file `members` in Raft's directory. */

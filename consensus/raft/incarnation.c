@@ -26,12 +26,32 @@ uint64_t consensus_member_index(const char *dir, uint64_t raft_id)
     return is_listed ? meta.index : 0;
 }
 
-void consensus_set_paying(struct consensus *consensus, bool pays)
+/* After a start, libraft needs a leader to learn again that its last change is committed. */
+static const struct raft_configuration *members_committed(const struct consensus *consensus,
+                                                          raft_index *index)
 {
     const struct raft *raft = consensus->raft;
-    const bool is_listed = members_have(&raft->configuration_committed, raft->id);
+    const raft_index open = raft->configuration_uncommitted_index;
+    const bool is_known = open != 0 && open == consensus->watch.members.index;
+    *index = is_known ? open : raft->configuration_committed_index;
+    return is_known ? &raft->configuration : &raft->configuration_committed;
+}
+
+uint32_t consensus_committed_era(const struct consensus *consensus)
+{
+    raft_index index = 0;
+    (void)members_committed(consensus, &index);
+    const uint64_t changed = consensus_term_at(consensus, index);
+    const uint64_t applied = consensus_committed_end(consensus).term;
+    return consensus_era(changed > applied ? changed : applied);
+}
+
+void consensus_set_paying(struct consensus *consensus, bool pays)
+{
+    raft_index index = 0;
+    const bool is_listed = members_have(members_committed(consensus, &index), consensus->raft->id);
     consensus->endpoint.standing = (struct consensus_standing){
-        .member_index = is_listed ? raft->configuration_committed_index : 0,
+        .member_index = is_listed ? index : 0,
         .era = consensus_era(consensus_term_at(consensus, consensus_last_index(consensus))),
         .pays = pays};
 }
@@ -40,7 +60,8 @@ void consensus_set_paying(struct consensus *consensus, bool pays)
 static bool is_replaced(const struct consensus *consensus, const struct handshake *other)
 {
     const struct raft *raft = consensus->raft;
-    const struct raft_configuration *members = &raft->configuration_committed;
+    raft_index index = 0;
+    const struct raft_configuration *members = members_committed(consensus, &index);
     const uint32_t number = consensus_number(other->from);
     bool has_successor = false;
     for (unsigned i = 0; i < members->n; i++) {
@@ -52,10 +73,9 @@ static bool is_replaced(const struct consensus *consensus, const struct handshak
         members_have(&raft->configuration, other->from)) {
         return false;
     }
-    const uint32_t era = consensus_era(consensus_committed_end(consensus).term);
-    return theirs->era != era && other->kind != CONNECTION_COPY
-               ? theirs->era < era
-               : theirs->member_index < raft->configuration_committed_index;
+    const uint32_t era = consensus_committed_era(consensus);
+    return theirs->era != era && other->kind != CONNECTION_COPY ? theirs->era < era
+                                                                : theirs->member_index < index;
 }
 
 enum refusal incarnation_judge(struct endpoint *endpoint, const struct handshake *other)

@@ -43,7 +43,7 @@ static struct history_mark ledger_mark(const struct node *node)
 
 static uint32_t own_era(const struct node *node)
 {
-    return consensus_era(consensus_committed_end(node->consensus).term);
+    return consensus_committed_era(node->consensus);
 }
 
 /* In one history, later records have a later index, and no earlier term or time. */
@@ -114,6 +114,13 @@ bool fence_peer_differs(const struct node *node, const struct peer_state *peer)
     return differs(&peer->history) && is_recent(node, peer->history.heard_ms, PEER_SILENT_MS);
 }
 
+bool fence_has_forked(const struct peer_state *peer, uint64_t raft_id)
+{
+    const struct peer_history *history = &peer->history;
+    return history->report.raft_id == raft_id &&
+           (history->match == HISTORY_FORKED || history->report.match == HISTORY_FORKED);
+}
+
 void fence_compare(struct node *node, struct peer_state *peer)
 {
     struct peer_history *history = &peer->history;
@@ -121,13 +128,13 @@ void fence_compare(struct node *node, struct peer_state *peer)
         return;
     }
     const enum history_match before = history->match;
-    history->is_forked = history->is_forked || is_forked(node, history);
     /* An idle quorum only seems to lag. If it took the other's term, its era would be the same. */
     const bool both_pay = node->fence->pays && history->report.pays &&
                           !MUTANT("idle-quorum-lags") &&
                           consensus_era(history->report.committed.term) != own_era(node);
-    history->match =
-        history->is_forked || both_pay ? HISTORY_OTHER : log_match(node, &history->report);
+    history->match = before == HISTORY_FORKED || is_forked(node, history) ? HISTORY_FORKED
+                     : both_pay                                           ? HISTORY_OTHER
+                                : log_match(node, &history->report);
     node->gossip_at_ns = history->match != before ? 0 : node->gossip_at_ns;
 }
 
@@ -138,7 +145,8 @@ void fence_send(struct node *node, const struct peer_state *peer)
     const uint64_t last = consensus_last_index(consensus);
     const struct link_item item = {
         .kind = LINK_HISTORY,
-        .history = {.run = node->run,
+        .history = {.raft_id = datadir_identity(node->dir)->raft_id,
+                    .run = node->run,
                     .ticket = node->run + peer->history.breaks,
                     .echo = peer->history.report.ticket,
                     .match = peer->history.match,
@@ -261,8 +269,8 @@ static void report_take(struct node *node, struct peer_state *peer,
     }
     if (prevails) {
         rival_meet(node, peer->id,
-                   !history->is_forked && own.index <= report->committed.index &&
-                       (!is_answer || report->match != HISTORY_OTHER));
+                   history->match != HISTORY_FORKED && own.index <= report->committed.index &&
+                       (!is_answer || report->match < HISTORY_OTHER));
     }
 }
 

@@ -43,6 +43,8 @@ void fence_on_handshake(void *data, uint32_t id, const struct consensus_standing
 bool fence_admits(const struct node *node, const struct peer_state *peer);
 /* Is the peer running with another history? */
 bool fence_peer_differs(const struct node *node, const struct peer_state *peer);
+/* Has this incarnation committed other entries? It then has none of this node's later ones. */
+bool fence_has_forked(const struct peer_state *peer, uint64_t raft_id);
 /* Does the peer refuse this incarnation as replaced? */
 bool fence_is_refused(const struct node *node, const struct peer_state *peer);
 /* Has a peer gone on with another history, while this node has no quorum? */

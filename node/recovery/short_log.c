@@ -215,16 +215,30 @@ static const struct peer_state *newer_voter(const struct node *node, uint64_t no
 }
 
 /*
- * Is the peer an incarnation from before the voter that a log with this end lists? A later one
- * either has no vote in its own log, or has a log that goes beyond that list.
+ * Is the peer an incarnation from before this voter? A later one that votes has a log beyond the
+ * voter's list. One that has heard a leader was added without that voter, so the longest log lists
+ * it, and of three voters both other logs do.
  */
-static bool is_predecessor(const struct node *node, const struct peer_log *log,
-                           struct consensus_end listed)
+static bool is_predecessor(const struct node *node, const struct peer_log *log, uint64_t voter,
+                           uint32_t voters, uint64_t now_ns)
 {
     const struct lost_change lost = short_log_lost_change(node);
-    const bool votes = !log->stands_aside || consensus_voters_have(&log->voters, log->raft_id);
-    return votes && !consensus_voters_have(&lost.after, log->raft_id) &&
-           (consensus_end_before(&log->end, &listed) || consensus_end_before(&log->end, &lost.at));
+    if (log->run == 0 || log->raft_id == voter ||
+        consensus_voters_have(&lost.after, log->raft_id) || MUTANT("predecessor-reports")) {
+        return false;
+    }
+    const struct peer_state *newer = newer_voter(node, now_ns);
+    const bool is_newer = newer != NULL && consensus_voters_have(&newer->log.voters, voter);
+    const struct consensus_end own = consensus_stored_end(node->consensus);
+    if (!log->stands_aside || consensus_voters_have(&log->voters, log->raft_id)) {
+        return consensus_end_before(&log->end, is_newer ? &newer->log.end : &own) ||
+               consensus_end_before(&log->end, &lost.at);
+    }
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    const bool is_listed = consensus_is_member(&members, log->raft_id) &&
+                           (consensus_is_member(&members, voter) || !lacks_change(node));
+    return log->term != 0 && !is_listed && (newer == NULL || voters <= 3 || log->term < own.term);
 }
 
 /* A new disk is silent while it copies the ledger, but the log lists it beside the old one. */
@@ -237,15 +251,16 @@ static bool is_being_replaced(const struct node *node, uint64_t raft_id)
            members_lives(&members, consensus_number(raft_id)) > 1 && !MUTANT("copying-awaited");
 }
 
-static struct log_report voter_report(struct node *node, uint64_t raft_id,
-                                      struct consensus_end listed, uint64_t now_ns)
+static struct log_report voter_report(struct node *node, uint64_t raft_id, uint32_t voters,
+                                      uint64_t now_ns)
 {
     const uint32_t id = consensus_number(raft_id);
     const struct peer_state *peer = node_peer(node, id);
-    if (peer == NULL ||
-        (peer->log.run != 0 && peer->log.raft_id != raft_id &&
-         is_predecessor(node, &peer->log, listed) && !MUTANT("predecessor-reports"))) {
+    if (peer == NULL || is_predecessor(node, &peer->log, raft_id, voters, now_ns)) {
         return (struct log_report){.id = id};
+    }
+    if (fence_has_forked(peer, raft_id)) {
+        return (struct log_report){.id = id, .is_replaced = true};
     }
     struct log_report report = report_of(node, peer, raft_id, now_ns);
     report.is_replaced =
@@ -256,7 +271,6 @@ static struct log_report voter_report(struct node *node, uint64_t raft_id,
 static struct safe_end voters_judge(struct node *node, const struct consensus_voters *voters,
                                     bool needs_all, uint64_t now_ns)
 {
-    const struct peer_state *newer = newer_voter(node, now_ns);
     struct log_reports reports = {
         .term = node->short_log->term,
         .own = consensus_stored_end(node->consensus),
@@ -265,10 +279,9 @@ static struct safe_end voters_judge(struct node *node, const struct consensus_vo
         .needs_all = needs_all};
     for (uint32_t i = 0; i < voters->count; i++) {
         const uint64_t raft_id = voters->raft_ids[i];
-        const bool is_newer = newer != NULL && consensus_voters_have(&newer->log.voters, raft_id);
         if (consensus_number(raft_id) != node->id) {
             reports.others[reports.others_count++] =
-                voter_report(node, raft_id, is_newer ? newer->log.end : reports.own, now_ns);
+                voter_report(node, raft_id, voters->count, now_ns);
         }
     }
     return safe_end_find(&reports);

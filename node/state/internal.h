@@ -69,7 +69,6 @@ struct peer_log {
 struct peer_history {
     struct link_history report; /* its last one; {0}: none, as from an earlier release */
     enum history_match match;   /* what this node found in that report */
-    bool is_forked;             /* that finding holds for as long as both processes run */
     struct history_mark ahead;  /* the oldest reported position that this ledger has yet to reach */
     uint64_t heard_ms;
     uint64_t breaks;     /* of the link to it; each one requires a new comparison */

@@ -269,6 +269,7 @@ static void log_read(struct reader *reader, struct link_log *log)
 
 static void history_write(struct buffer *out, const struct link_history *history)
 {
+    write_u64(out, history->raft_id);
     write_u64(out, history->run);
     write_u64(out, history->ticket);
     write_u64(out, history->echo);
@@ -287,11 +288,12 @@ static void history_write(struct buffer *out, const struct link_history *history
 
 static void history_read(struct reader *reader, struct link_history *history)
 {
+    history->raft_id = read_u64(reader);
     history->run = read_u64(reader);
     history->ticket = read_u64(reader);
     history->echo = read_u64(reader);
     const uint8_t match = read_u8(reader);
-    history->match = match < HISTORY_OTHER ? (enum history_match)match : HISTORY_OTHER;
+    history->match = match <= HISTORY_FORKED ? (enum history_match)match : HISTORY_OTHER;
     history->pays = read_u8(reader) == 1;
     history->term = read_u64(reader);
     history->ledger.index = read_u64(reader);

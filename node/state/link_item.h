@@ -76,7 +76,8 @@ struct link_log {
 enum history_match {
     HISTORY_SAME,
     HISTORY_OTHER_TAIL, /* the peer's log ends in another entry of the same term and index */
-    HISTORY_OTHER       /* the peer has committed entries that this history lacks */
+    HISTORY_OTHER,      /* the peer has committed entries that this log should have, and lacks */
+    HISTORY_FORKED /* both have committed different entries; that holds while both processes run */
 };
 
 /* A ledger's position. After a rebuild, the term and time may be those of its last record. */
@@ -87,7 +88,7 @@ struct history_mark {
 
 /* What two nodes need to compare their histories (node/recovery/fence.c). */
 struct link_history {
-    uint64_t run;             /* as in struct link_log */
+    uint64_t raft_id, run;    /* as in struct link_log */
     uint64_t ticket;          /* changes whenever the sender's link to the receiver breaks */
     uint64_t echo;            /* the ticket of the receiver's last report, */
     enum history_match match; /* and what the sender found in that report */

@@ -5,6 +5,7 @@
 #include "tests/simulation/joins.h"
 #include "tests/simulation/operator.h"
 #include "tests/simulation/steps.h"
+#include "tests/simulation/tails.h"
 
 #include <stdio.h>
 
@@ -108,6 +109,22 @@ static void return_watch(struct process *returning, uint64_t fork_index, bool is
     }
 }
 
+/* Power fails. The torn logs must not wait for a running node that cannot have their entries. */
+static void torn_beside(struct process *returning)
+{
+    pass(2 * SECONDS);
+    all_kill();
+    wire_heal();
+    for (uint32_t i = 0; i < processes_count; i++) {
+        tails_tear(&processes[i]);
+        revive(&processes[i]);
+    }
+    pass(SECONDS);
+    if (!returning->held) { /* or its digest was outvoted, and it has given way already */
+        pay_one(leader_of(ALL & ~bit(returning)));
+    }
+}
+
 /* All nodes but one go on from snapshots of their volumes. That node was down or only cut off. */
 void forks_older_point(struct dice *dice)
 {
@@ -143,8 +160,29 @@ void forks_older_point(struct dice *dice)
     for (uint64_t count = UINT64_C(1) << dice_below(dice, 8); count > 0; count--) {
         pay_one(leader_of(others));
     }
-    return_watch(returning, fork_index, dice_chance(dice, 30));
+    if (processes_count == 3 && dice_chance(dice, 20)) {
+        torn_beside(returning);
+    }
+    if (!returning->held) {
+        return_watch(returning, fork_index, dice_chance(dice, 30));
+    }
     apart_replace(returning);
+}
+
+/* Without a leader, a restarted node must still know that the replacement is committed. */
+static void restart_beside(struct process *first, struct process *old)
+{
+    for (uint32_t turn = 0; turn < 2; turn++) {
+        stop_cleanly(first);
+        first->dials_old = turn == 0;
+        pair_cut(first, old, turn != 0);
+        revive(first);
+        pass(SECONDS);
+        if (first->dials_old && consensus_link_up(first->consensus, old->id)) {
+            world_fail("scenario: the old machine of node %u displaces the new one", old->id);
+        }
+    }
+    pay_one(leader_of(bit(first) | 1U << (old->id - 1)));
 }
 
 static void lead_give(void *process)
@@ -155,7 +193,7 @@ static void lead_give(void *process)
 /* Writes to both sides. Returns how many requests the side that is apart has acknowledged. */
 static uint64_t sides_write(struct process *old, struct process *third, uint32_t seconds)
 {
-    struct process *leader = process_leader();
+    struct process *leader = leader_of(ALL & ~bit(third));
     const uint64_t term = consensus_term(leader->consensus);
     const uint64_t served = old->served + third->served;
     for (uint32_t i = 0; i < seconds * 5; i++) {
@@ -199,6 +237,9 @@ void forks_split_site(struct dice *dice)
     if (sides_write(old, third, (uint32_t)dice_between(dice, 1, 12)) == 0) {
         world_fail("scenario: only one side pays");
     }
+    if (dice_chance(dice, 20)) {
+        restart_beside(first, old);
+    }
     if (dice_chance(dice, 50)) {
         process_enter(process_leader(), lead_give, process_leader());
         pass(2 * SECONDS);
@@ -213,9 +254,11 @@ void forks_split_site(struct dice *dice)
     pair_cut(first, third, (healed & 1) == 0);
     pair_cut(first, old, (healed & 2) == 0);
     pair_cut(fresh, third, (healed & 4) == 0);
-    (void)sides_write(old, third, 1);
+    pay_for(first, 1);
     pair_cut(old, third, false);
-    (void)sides_write(old, third, MEETING_S - 1);
+    const uint32_t idle_s = (uint32_t)dice_below(dice, 2) * (MEETING_S - 1);
+    pay_for(first, idle_s);
+    (void)sides_write(old, third, MEETING_S - 1 - idle_s);
     if (sides_write(old, third, 2) != 0) {
         world_fail("scenario: both sides acknowledge %d s after they met", MEETING_S);
     }
@@ -240,6 +283,16 @@ static struct process *machine_replace(struct process *process, struct dice *dic
     return joins_replace_machine(process);
 }
 
+/* The old machine was added, and is replaced before it has stored an entry. */
+static struct process *joiner_replace(struct process *process)
+{
+    joins_replace(process);
+    while (process->disk.term == 0) {
+        (void)world_step();
+    }
+    return joins_replace_machine(process);
+}
+
 /*
  * The leader commits a payment with a new machine, and loses it in a power cut. It may lose the
  * replacement too. The old machine boots first, and its log must not end the wait.
@@ -249,7 +302,8 @@ void forks_old_boots_first(struct dice *dice)
     struct process *leader = begin_without_snapshots();
     struct process *fresh = other_than(bit(leader));
     struct process *lagging = other_than(bit(leader) | bit(fresh));
-    struct process *old = machine_replace(fresh, dice);
+    struct process *old =
+        dice_chance(dice, 30) ? joiner_replace(fresh) : machine_replace(fresh, dice);
     voters_await(leader, 2);
     voters_await(leader, 3);
     pass(dice_below(dice, 2) * 2 * SECONDS);

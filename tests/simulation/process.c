@@ -448,6 +448,7 @@ static bool consensus_begin_life(struct process *process)
     endpoint->peers_count = processes_count;
     consensus->transport.endpoint = endpoint;
     consensus->io = disk_io(process);
+    consensus->watch.members.index = process->disk.members_index;
     struct consensus_options options = {.dir = "the virtual disk",
                                         .identity = endpoint->identity,
                                         .heartbeat_ms = process->config.heartbeat_ms,

@@ -1,7 +1,6 @@
 #include "tests/simulation/scenarios.h"
 
 #include "base/check.h"
-#include "node/recovery/recovery.h"
 #include "tests/simulation/approvals.h"
 #include "tests/simulation/backup.h"
 #include "tests/simulation/clients.h"
@@ -202,17 +201,6 @@ static void one_wrong_clock(struct dice *dice)
 struct old_disk {
     struct process *away, *knows, *back;
 };
-
-static void stop_record(void *node)
-{
-    short_log_close(node);
-}
-
-static void stop_cleanly(struct process *process)
-{
-    process_enter(process, stop_record, process->node);
-    kill_one(process);
-}
 
 static struct old_disk old_disk_begin(struct dice *dice, enum backup_way way, bool applied)
 {

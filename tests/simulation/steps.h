@@ -2,6 +2,7 @@
 #ifndef TESTS_SIMULATION_STEPS_H
 #define TESTS_SIMULATION_STEPS_H
 
+#include "node/recovery/recovery.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/process.h"
@@ -50,6 +51,17 @@ static inline struct process *leader_of(uint32_t group)
 static inline void kill_one(struct process *process)
 {
     process_end(process, DEATH_POWER);
+}
+
+static inline void stop_record(void *node)
+{
+    short_log_close(node);
+}
+
+static inline void stop_cleanly(struct process *process)
+{
+    process_enter(process, stop_record, process->node);
+    kill_one(process);
 }
 
 static inline void revive(struct process *process)

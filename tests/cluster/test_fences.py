@@ -1,0 +1,84 @@
+"""A machine returns with another history, or with an incarnation that was replaced."""
+import pathlib
+import shutil
+
+from book import posted
+from cluster import wait_until
+from harness import case
+from membership import join
+from raft_files import Ledger
+from rollback import put_back
+from state_transfer import Weight
+
+DIVERGED_STATUS = 76
+
+
+async def forked(run):
+    """Nodes 2 and 3 go on from an older point. Node 1 is down, with a snapshot beyond it."""
+    ledger = await Ledger.start(run, payments=3, raft="snapshot_mb = 1\nsnapshot_trailing = 2")
+    cluster = ledger.cluster
+    await ledger.stop()
+    for number in (2, 3):
+        shutil.copytree(cluster.data_dir(number), f"{cluster.dir}/older{number}")
+    cluster.start()
+    client = await run.client(cluster, await cluster.wait_leader())
+    await Weight(ledger.book, ledger.account).add(client, 2)
+    await ledger.logged(1, "snapshot index=")
+    lost_seq, _ = await cluster.wait_equal()
+    await ledger.stop()
+    for number in (2, 3):
+        put_back(f"{cluster.dir}/older{number}", cluster.data_dir(number))
+        cluster.vouch(number, check=True)
+    cluster.start(2, 3)
+    ledger.paid = 3
+    await ledger.pay(5)
+    await cluster.wait_equal()
+    return ledger, lost_seq
+
+
+@case(90, slow=True)
+async def a_node_of_another_history_is_no_part_of_a_quorum(run):
+    ledger, lost_seq = await forked(run)
+    cluster = ledger.cluster
+    await ledger.stop(3)
+    cluster.start(1)
+
+    async def named():
+        status = await cluster.status(2)
+        return "ledgers differ" in status["summary"] and any(
+            "node 1 has another history" in problem["text"] for problem in status["problems"])
+    await wait_until("status to name the other history", 20, named)
+    assert "error" in cluster.post(1, "account.get", {"id": ledger.account})
+
+    # Node 3 must get node 2's ledger, and node 1 may neither send its own nor object.
+    pathlib.Path(cluster.data_dir(3), "damaged").touch()
+    cluster.start(3)
+    assert await cluster.wait_exit(1, 30) == DIVERGED_STATUS
+    await ledger.pay()
+    assert await posted(await run.client(cluster, 3), ledger.account) == 9
+    assert f"payments up to seq {lost_seq} " in cluster.log_text(1)
+
+
+@case(90, slow=True)
+async def a_copy_of_a_replaced_disk_cannot_rejoin(run):
+    """It would take its successor's place. Both disks have joined, so neither is the first."""
+    ledger = await Ledger.start(run, payments=3)
+    cluster, own = ledger.cluster, ledger.cluster.data_dir(3)
+    for name in ("first", "second"):
+        await ledger.stop(3)
+        shutil.copytree(own, f"{cluster.dir}/{name}")
+        join(cluster, 3)
+        await cluster.wait_leader(40)
+        await ledger.pay()
+        await cluster.wait_equal()
+    await ledger.stop(3)
+    shutil.move(own, f"{cluster.dir}/third")
+    shutil.move(f"{cluster.dir}/second", own)
+    cluster.start(3)
+    await ledger.logged(3, "the node was replaced", count=4)
+    await ledger.stop(3)
+    assert not pathlib.Path(own, "raft.old").exists()
+    shutil.rmtree(own)
+    shutil.move(f"{cluster.dir}/third", own)
+    cluster.start(3)
+    await ledger.pay()
