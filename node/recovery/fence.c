@@ -132,9 +132,11 @@ void fence_compare(struct node *node, struct peer_state *peer)
     const bool both_pay = node->fence->pays && history->report.pays &&
                           !MUTANT("idle-quorum-lags") &&
                           consensus_era(history->report.committed.term) != own_era(node);
-    history->match = before == HISTORY_FORKED || is_forked(node, history) ? HISTORY_FORKED
-                     : both_pay                                           ? HISTORY_OTHER
-                                : log_match(node, &history->report);
+    if (before == HISTORY_FORKED || is_forked(node, history)) {
+        history->match = HISTORY_FORKED;
+    } else {
+        history->match = both_pay ? HISTORY_OTHER : log_match(node, &history->report);
+    }
     node->gossip_at_ns = history->match != before ? 0 : node->gossip_at_ns;
 }
 
@@ -183,8 +185,7 @@ bool fence_admits(const struct node *node, const struct peer_state *peer)
     return is_compared && !differs(history) && !may_form_second_quorum(node, history);
 }
 
-/* A sole voter must hear a peer that may have gone on without it, because it then exits (told.c).
- */
+/* A sole voter must hear a peer that may have gone on without it, and then exits (told.c). */
 static bool is_ignored(const struct node *node, const struct peer_state *peer)
 {
     if (!differs(&peer->history) || node->voters != 1 || !node->votes) {

@@ -27,7 +27,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct handshake again = {0};
     assert(handshake_decode(frame, &again) == REFUSAL_NONE);
     assert(again.kind == first.kind && again.refusal == first.refusal);
-    assert(again.from == first.from && again.to == first.to && again.run == first.run);
+    assert(again.from == first.from && again.to == first.to);
+    assert(again.standing.member_index == first.standing.member_index &&
+           again.standing.era == first.standing.era && again.standing.pays == first.standing.pays);
     assert(digest_equal(&again.cluster_id, &first.cluster_id));
     return 0;
 }

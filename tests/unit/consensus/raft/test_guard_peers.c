@@ -245,6 +245,15 @@ static void who_was_not_given_the_lead_disrupts_no_leader(void **state)
 }
 
 /* raft would end the process: right where nobody else leads, wrong for one forged heartbeat. */
+static void contradiction_send(void *data)
+{
+    struct fake *fake = data;
+    struct raft_message forged = {.type = RAFT_APPEND_ENTRIES, .server_id = 3};
+    forged.append_entries = (struct raft_append_entries){
+        .term = 4, .prev_log_index = 50, .prev_log_term = (raft_term)1 << 63};
+    fake->recv(&fake->io, &forged);
+}
+
 static void who_contradicts_what_is_committed_is_heard_only_where_nobody_else_leads(void **state)
 {
     (void)state;
@@ -254,25 +263,22 @@ static void who_contradicts_what_is_committed_is_heard_only_where_nobody_else_le
     fake->raft.commit_index = 50;
     fake->raft.trail.snapshot.index = 50;
     fake->raft.trail.snapshot.term = 3;
-    struct raft_message forged = {.type = RAFT_APPEND_ENTRIES, .server_id = 3};
-    forged.append_entries = (struct raft_append_entries){
-        .term = 4, .prev_log_index = 50, .prev_log_term = (raft_term)1 << 63};
     struct raft_message heartbeat = {.type = RAFT_APPEND_ENTRIES, .server_id = 2};
     heartbeat.append_entries =
         (struct raft_append_entries){.term = 3, .prev_log_index = 50, .prev_log_term = 3};
     for (uint32_t i = 1; i <= 5; i++) {
-        fake->recv(&fake->io, &forged);
+        contradiction_send(fake);
         fake->recv(&fake->io, &heartbeat);
         guard_look(&fake->consensus.guard);
         assert_int_equal(fake->received, i);
     }
     for (uint32_t i = 0; i < 3; i++) {
-        fake->recv(&fake->io, &forged);
+        contradiction_send(fake);
         guard_look(&fake->consensus.guard);
         assert_int_equal(fake->received, 5);
     }
-    fake->recv(&fake->io, &forged);
-    assert_int_equal(fake->received, 6);
+    char output[1024];
+    assert_int_equal(child_run(contradiction_send, fake, output, sizeof output), EXIT_DIVERGED);
     free(fake);
 }
 

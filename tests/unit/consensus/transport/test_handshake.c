@@ -110,7 +110,7 @@ static void forms_are_compared(void **state)
         {HANDSHAKE_OLDEST, UINT8_MAX, REFUSAL_NONE, "accepted"},
         {1, HANDSHAKE_NEWEST, REFUSAL_NONE, "accepted"},
         {HANDSHAKE_NEWEST + 1, HANDSHAKE_NEWEST + 2, REFUSAL_VERSION,
-         "the peer requires handshake version 6, and this node supports 5"},
+         "the peer requires handshake version 7, and this node supports 6"},
         {1, 2, REFUSAL_VERSION, "the peer supports handshake version 2, and this node requires 5"},
         {0, HANDSHAKE_NEWEST, REFUSAL_PROTOCOL, "not a payledger peer"},
         {3, 2, REFUSAL_PROTOCOL, "not a payledger peer"},
@@ -137,8 +137,9 @@ static void the_bytes_are_where_the_format_says(void **state)
     uint8_t frame[HANDSHAKE_BYTES];
     hello.from = 0x0807060504030201;
     handshake_encode(&hello, frame);
-    static const uint8_t head[] = {'P', 'D', 'E', 'R', 5, 5, 2, 0, 0xab};
-    static const uint8_t ids[] = {0xab, 1, 2, 3, 4, 5, 6, 7, 8, 9, 0, 0, 0, 0, 0, 0, 0, 11, 0};
+    static const uint8_t head[] = {'P', 'D', 'E', 'R', 5, 6, 2, 0, 0xab};
+    static const uint8_t ids[] = {0xab, 1, 2, 3, 4, 5, 6,    7,    8,  9, 0,
+                                  0,    0, 0, 0, 0, 0, 0xff, 0xff, 11, 0};
     assert_memory_equal(frame, head, sizeof head);
     assert_memory_equal(frame + 39, ids, sizeof ids);
 }

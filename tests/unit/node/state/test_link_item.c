@@ -255,6 +255,17 @@ static void test_log_item(void **state)
     buffer_deinit(&out);
 }
 
+static void test_history_item(void **state)
+{
+    (void)state;
+    static const struct link_item item = {
+        .kind = LINK_HISTORY,
+        .history = {1, 2, 3, 4, HISTORY_FORKED, true, 5, {6, 7, 8, 9}, {10, 11}, {12, 13}, 14, 15}};
+    struct link_item read;
+    round_trip(&item, &read);
+    assert_memory_equal(&read.history, &item.history, sizeof(item.history));
+}
+
 static void test_digest_items(void **state)
 {
     (void)state;
@@ -361,6 +372,7 @@ int main(void)
         cmocka_unit_test(test_counters_of_a_later_version_are_passed_over),
         cmocka_unit_test(test_digest_items),
         cmocka_unit_test(test_log_item),
+        cmocka_unit_test(test_history_item),
         cmocka_unit_test(test_several_items_follow_each_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
