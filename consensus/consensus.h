@@ -290,6 +290,9 @@ bool consensus_end_before(const struct consensus_end *a, const struct consensus_
 
 /* The term of the entry at index, if this node's log still has it or its snapshot ends there; 0. */
 uint64_t consensus_term_at(const struct consensus *consensus, uint64_t index);
+/* The last entry whose term and index are both within `end`, or {0} if the log has none. */
+struct consensus_end consensus_last_within(const struct consensus *consensus,
+                                           struct consensus_end end);
 /* The stamp of the entry at index, or {0} if the log does not have that entry. */
 struct consensus_stamp consensus_stamp_at(const struct consensus *consensus, uint64_t index);
 /* The index of the newest snapshot, or 0. */

@@ -40,6 +40,19 @@ uint64_t consensus_term_at(const struct consensus *consensus, uint64_t index)
     return index != 0 && index == trail->snapshot.index ? trail->snapshot.term : 0;
 }
 
+struct consensus_end consensus_last_within(const struct consensus *consensus,
+                                           struct consensus_end end)
+{
+    const struct raft_trail *trail = &consensus->raft->trail;
+    uint64_t index = 0;
+    for (unsigned i = trail->front; i != trail->back && trail->records[i].term <= end.term;
+         i = (i + 1) % trail->size) {
+        index = trail->records[i].index < end.index ? trail->records[i].index : end.index;
+    }
+    const uint64_t term = consensus_term_at(consensus, index);
+    return term == 0 ? (struct consensus_end){0} : (struct consensus_end){term, index};
+}
+
 bool consensus_end_before(const struct consensus_end *a, const struct consensus_end *b)
 {
     return a->term < b->term || (a->term == b->term && a->index < b->index);

@@ -78,8 +78,12 @@ static void agreement_wait_end(struct node *node, enum wait_kind kind, uint32_t 
 /* Returns the node whose log this one waits for, or 0. */
 static uint32_t log_waits_show(struct node *node, uint64_t now_ns)
 {
-    const struct short_log_wait own = short_log_wait(node);
-    const uint32_t blocking = own.blocks                  ? own.awaited
+    /* The command would make an abandoned history prevail. */
+    const bool is_outdated = fence_outdated_by(node) != 0;
+    const struct short_log_wait own =
+        is_outdated ? (struct short_log_wait){0} : short_log_wait(node);
+    const uint32_t blocking = is_outdated                 ? 0
+                              : own.blocks                ? own.awaited
                               : resume_awaited(node) != 0 ? resume_awaited(node)
                                                           : promote_awaited(node);
     metric_set(&node->metrics, METRIC_AWAITED_NODE, blocking);

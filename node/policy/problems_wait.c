@@ -57,6 +57,12 @@ bool problems_vote_wait(const struct cluster_status *status, const struct cluste
         (void)snprintf(remedy, sizeof(remedy), "run `payledgerd proceed --without %u`", absent);
     }
     const struct cluster_node *awaited = problems_node(status, absent);
+    if (awaited != NULL && awaited->has_other_history) {
+        return snprintf(text, PROBLEM_TEXT_BYTES,
+                        "node %u waits for node %u, which has another history: stop that node, "
+                        "keep its data, and %s on node %u",
+                        node->id, absent, remedy, node->id) > 0;
+    }
     if (awaited != NULL && awaited->reachable && !awaited->votes) {
         return snprintf(text, PROBLEM_TEXT_BYTES,
                         "node %u needs the vote of node %u's old disk: bring that disk back, or %s "

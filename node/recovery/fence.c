@@ -7,6 +7,7 @@
 
 #include "base/mutant.h"
 #include "base/system/log.h"
+#include "node/datadir/change_marker.h"
 #include "node/request/request.h"
 
 static const char *const PART = "history";
@@ -41,6 +42,11 @@ static struct history_mark ledger_mark(const struct node *node)
     return (struct history_mark){at.index, at.seq, at.term, at.time_ns};
 }
 
+static bool is_recent(const struct node *node, uint64_t at_ms, uint64_t limit_ms)
+{
+    return at_ms != 0 && clock_monotonic_ms(node->clock) - at_ms < limit_ms;
+}
+
 static uint32_t own_era(const struct node *node)
 {
     return consensus_committed_era(node->consensus);
@@ -73,11 +79,35 @@ static bool is_forked(const struct node *node, const struct peer_history *histor
     const struct link_history *theirs = &history->report;
     const struct history_mark own = ledger_mark(node);
     const uint64_t committed = consensus_committed_end(node->consensus).index;
+    const struct consensus_stamp last = consensus_stamp_at(node->consensus, committed);
     return is_out_of_order(&own, &theirs->ledger) || is_out_of_order(&theirs->ledger, &own) ||
            is_out_of_order(&own, &history->ahead) ||
+           (last.seq != 0 && last.seq <= theirs->ledger.seq &&
+            last.time_ns > theirs->ledger.time_ns) ||
            (theirs->ledger.index <= committed && lacks_records(node, &theirs->ledger)) ||
            (theirs->committed.index <= committed &&
             lacks_entry(node, theirs->committed.index, theirs->committed_id));
+}
+
+/*
+ * After a crash, no node may know that the first payments of a new history are committed. They are
+ * on a quorum of logs, and newer than a ledger that should have them.
+ */
+static bool is_passed_over(const struct node *node, const struct history_mark *theirs)
+{
+    const uint64_t last = consensus_last_index(node->consensus);
+    uint32_t holders = node->votes;
+    for (uint32_t i = 0; i < node->peers_count && !MUTANT("unapplied-history-lost"); i++) {
+        const struct peer_state *peer = &node->peers[i];
+        const struct consensus_end end = peer->history.report.end;
+        const uint64_t index = end.index < last ? end.index : last;
+        holders += !peer->is_guest && &peer->history.report.ledger != theirs &&
+                   is_recent(node, peer->history.heard_ms, PEER_SILENT_MS) &&
+                   consensus_term_at(node->consensus, index) == end.term &&
+                   (theirs->term > end.term || theirs->index >= index) &&
+                   consensus_stamp_at(node->consensus, index).time_ns > theirs->time_ns;
+    }
+    return holders > 1 && holders > node_voters(node) / 2;
 }
 
 /* A leader has all that was committed up to its term, and so has a log of a later term. */
@@ -89,24 +119,20 @@ static enum history_match log_match(const struct node *node, const struct link_h
                        consensus_term(consensus) >= theirs->ledger.term;
     const bool is_later =
         consensus_term_at(consensus, consensus_last_index(consensus)) > theirs->term;
-    if ((leads && lacks_records(node, &theirs->ledger)) ||
+    if (is_passed_over(node, &theirs->ledger) || (leads && lacks_records(node, &theirs->ledger)) ||
         ((leads || is_later) && lacks_entry(node, theirs->committed.index, theirs->committed_id))) {
         return HISTORY_OTHER;
     }
-    const bool seems_same = theirs->end.term != 0 &&
-                            consensus_term_at(consensus, theirs->end.index) == theirs->end.term;
-    return seems_same && lacks_entry(node, theirs->end.index, theirs->end_id) ? HISTORY_OTHER_TAIL
-                                                                              : HISTORY_SAME;
+    const struct consensus_end shared = theirs->shared;
+    const bool seems_same =
+        shared.term != 0 && consensus_term_at(consensus, shared.index) == shared.term;
+    return seems_same && lacks_entry(node, shared.index, theirs->shared_id) ? HISTORY_OTHER_TAIL
+                                                                            : HISTORY_SAME;
 }
 
 static bool differs(const struct peer_history *history)
 {
     return history->match != HISTORY_SAME || history->report.match != HISTORY_SAME;
-}
-
-static bool is_recent(const struct node *node, uint64_t at_ms, uint64_t limit_ms)
-{
-    return at_ms != 0 && clock_monotonic_ms(node->clock) - at_ms < limit_ms;
 }
 
 bool fence_peer_differs(const struct node *node, const struct peer_state *peer)
@@ -119,6 +145,15 @@ bool fence_has_forked(const struct peer_state *peer, uint64_t raft_id)
     const struct peer_history *history = &peer->history;
     return history->report.raft_id == raft_id &&
            (history->match == HISTORY_FORKED || history->report.match == HISTORY_FORKED);
+}
+
+/* A node that has nothing after the fork fits both histories, and must not elect the earlier one.
+ */
+static bool prefers_later(struct node *node, const struct link_history *theirs)
+{
+    const struct peer_state *later = node_peer(node, theirs->outdated_by);
+    return later != NULL && is_recent(node, later->history.heard_ms, PEER_SILENT_MS) &&
+           !differs(&later->history) && !MUTANT("earlier-history-elected");
 }
 
 void fence_compare(struct node *node, struct peer_state *peer)
@@ -135,7 +170,9 @@ void fence_compare(struct node *node, struct peer_state *peer)
     if (before == HISTORY_FORKED || is_forked(node, history)) {
         history->match = HISTORY_FORKED;
     } else {
-        history->match = both_pay ? HISTORY_OTHER : log_match(node, &history->report);
+        history->match = both_pay || prefers_later(node, &history->report)
+                             ? HISTORY_OTHER
+                             : log_match(node, &history->report);
     }
     node->gossip_at_ns = history->match != before ? 0 : node->gossip_at_ns;
 }
@@ -145,6 +182,7 @@ void fence_send(struct node *node, const struct peer_state *peer)
     const struct consensus *consensus = node->consensus;
     const struct consensus_end committed = consensus_committed_end(consensus);
     const uint64_t last = consensus_last_index(consensus);
+    const struct consensus_end shared = consensus_last_within(consensus, peer->history.report.end);
     const struct link_item item = {
         .kind = LINK_HISTORY,
         .history = {.raft_id = datadir_identity(node->dir)->raft_id,
@@ -158,7 +196,9 @@ void fence_send(struct node *node, const struct peer_state *peer)
                     .committed = committed,
                     .committed_id = consensus_stamp_at(consensus, committed.index).id,
                     .end = {consensus_term_at(consensus, last), last},
-                    .end_id = consensus_stamp_at(consensus, last).id}};
+                    .shared = shared,
+                    .shared_id = consensus_stamp_at(consensus, shared.index).id,
+                    .outdated_by = fence_outdated_by(node)}};
     peer_item(node, peer->id, &item);
 }
 
@@ -185,31 +225,35 @@ bool fence_admits(const struct node *node, const struct peer_state *peer)
     return is_compared && !differs(history) && !may_form_second_quorum(node, history);
 }
 
-/* A sole voter must hear a peer that may have gone on without it, and then exits (told.c). */
+/* A sole voter exits if a peer may have gone on without it (told.c), but not for an older peer. */
 static bool is_ignored(const struct node *node, const struct peer_state *peer)
 {
     if (!differs(&peer->history) || node->voters != 1 || !node->votes) {
         return differs(&peer->history);
     }
-    struct consensus_members members;
-    consensus_members(node->consensus, &members);
-    const uint64_t term = peer->history.report.committed.term;
-    return !peer->history.report.pays && (consensus_era(term) < own_era(node) ||
-                                          term < consensus_term_at(node->consensus, members.index));
+    const struct consensus_end theirs = peer->history.report.committed;
+    struct voters_change shrink = {0};
+    const bool is_before_shrink = change_marker_read(datadir_fd(node->dir), &shrink) == STATUS_OK &&
+                                  shrink.after.count == 1 &&
+                                  (theirs.term < shrink.at.term || theirs.index < shrink.at.index);
+    return !peer->history.report.pays &&
+           (is_before_shrink || consensus_era(theirs.term) < own_era(node));
 }
 
-bool fence_is_outdated(const struct node *node)
+uint32_t fence_outdated_by(const struct node *node)
 {
-    bool is_outdated = false;
     for (uint32_t i = 0; i < node->peers_count && !node->fence->pays; i++) {
         const struct link_history *theirs = &node->peers[i].history.report;
         const uint32_t era = consensus_era(theirs->committed.term);
         const bool is_later = era != own_era(node)
                                   ? era > own_era(node)
                                   : theirs->ledger.time_ns > ledger_mark(node).time_ns;
-        is_outdated = is_outdated || (is_later && fence_peer_differs(node, &node->peers[i]));
+        if (is_later && fence_has_forked(&node->peers[i], theirs->raft_id) &&
+            fence_peer_differs(node, &node->peers[i])) {
+            return node->peers[i].id;
+        }
     }
-    return is_outdated;
+    return 0;
 }
 
 /* ---- giving way ----------------------------------------------------------------------------- */
@@ -331,9 +375,12 @@ void fence_tick(struct node *node, uint64_t now_ns)
                   fence->rival);
         doubt_on_conflict(node);
     }
+    /* `missing` reads only what the ledger has stored. */
+    ledger_thread_stored(node->ledger_thread, consensus_last_stored(node->consensus));
+    ledger_thread_stop(node->ledger_thread);
     fail_stop(EXIT_DIVERGED, PART,
-              "node %u is in a quorum that has gone on with another history. This node may have "
-              "payments up to seq %llu that the others lack. Keep this data directory, and do not "
-              "start it again (docs/operations/recovery.md)",
+              "node %u is in a quorum that has gone on with another history. This ledger ends at "
+              "seq %llu, and may have payments that the others lack. Keep this data directory, and "
+              "do not start it again (docs/operations/recovery.md)",
               fence->rival, (unsigned long long)ledger_mark(node).seq);
 }

@@ -47,8 +47,8 @@ bool fence_peer_differs(const struct node *node, const struct peer_state *peer);
 bool fence_has_forked(const struct peer_state *peer, uint64_t raft_id);
 /* Does the peer refuse this incarnation as replaced? */
 bool fence_is_refused(const struct node *node, const struct peer_state *peer);
-/* Has a peer gone on with another history, while this node has no quorum? */
-bool fence_is_outdated(const struct node *node);
+/* A peer that has gone on with another history while this node has no quorum, or 0. */
+uint32_t fence_outdated_by(const struct node *node);
 
 /* ---- short_log.c */
 void short_log_open(struct node *node);

@@ -241,13 +241,17 @@ static bool is_predecessor(const struct node *node, const struct peer_log *log, 
     return log->term != 0 && !is_listed && (newer == NULL || voters <= 3 || log->term < own.term);
 }
 
-/* A new disk is silent while it copies the ledger, but the log lists it beside the old one. */
-static bool is_being_replaced(const struct node *node, uint64_t raft_id)
+/*
+ * A new disk is silent while it copies the ledger, but the log lists it beside the old one. If the
+ * old one has returned since, the marker file `peers` has put its id into `log`.
+ */
+static bool is_being_replaced(const struct node *node, const struct peer_log *log, uint64_t raft_id)
 {
     struct consensus_members members;
     consensus_members(node->consensus, &members);
     const struct consensus_voters voters = consensus_voters(node->consensus);
-    return consensus_voters_have(&voters, raft_id) && !lacks_change(node) &&
+    return log->run == 0 && (log->raft_id != raft_id || MUTANT("returned-not-awaited")) &&
+           consensus_voters_have(&voters, raft_id) && !lacks_change(node) &&
            members_lives(&members, consensus_number(raft_id)) > 1 && !MUTANT("copying-awaited");
 }
 
@@ -263,8 +267,7 @@ static struct log_report voter_report(struct node *node, uint64_t raft_id, uint3
         return (struct log_report){.id = id, .is_replaced = true};
     }
     struct log_report report = report_of(node, peer, raft_id, now_ns);
-    report.is_replaced =
-        report.is_replaced || (peer->log.run == 0 && is_being_replaced(node, raft_id));
+    report.is_replaced = report.is_replaced || is_being_replaced(node, &peer->log, raft_id);
     return report;
 }
 

@@ -21,6 +21,7 @@
 
 #include "base/mutant.h"
 #include "base/system/log.h"
+#include "node/policy/members.h"
 #include "node/state/errand.h"
 
 static const char *const PART = "doubt";
@@ -39,7 +40,7 @@ struct told {
     enum log_verdict verdict; /* if the report is true */
     uint32_t needed_ticks;    /* for which the others have had no quorum without this node */
     uint32_t led_ticks;       /* for which one of them has led */
-    bool has_new_peer;        /* the marker file `peers` lacks one whose log has begun */
+    bool has_new_peer;        /* the marker file `peers` is out of date */
     struct errand errand;     /* writes that file from the next two */
     uint64_t begun[NODES_MAX];
     uint32_t begun_count;
@@ -132,10 +133,20 @@ static void peer_note(struct node *node, struct peer_log *log)
     }
 }
 
+static bool has_two_incarnations(const struct node *node, uint32_t id)
+{
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    return members_lives(&members, id) > 1;
+}
+
+/* The marker file `peers` must name a returning incarnation before it can store an entry. */
 bool told_may_hear(void *data, uint32_t id)
 {
-    const struct peer_state *peer = node_peer(data, id);
-    return (peer != NULL && peer->log.judged && fence_admits(data, peer)) ||
+    struct node *node = data;
+    const struct peer_state *peer = node_peer(node, id);
+    return (peer != NULL && peer->log.judged && fence_admits(node, peer) &&
+            !(node->told->errand.is_busy && has_two_incarnations(node, id))) ||
            MUTANT("votes-unheard");
 }
 
@@ -512,7 +523,9 @@ static void life_look(struct node *node, struct peer_log *log, uint64_t raft_id)
     log->life_at_ns = clock_monotonic_ns(node->clock);
     log->before = end;
     log->present = (struct consensus_end){0};
+    node->told->has_new_peer = node->told->has_new_peer || log->begun;
     log->begun = false;
+    peers_store(node);
 }
 
 bool told_runs_twice(const struct peer_state *peer, uint64_t now_ns)

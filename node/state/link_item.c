@@ -283,7 +283,9 @@ static void history_write(struct buffer *out, const struct link_history *history
     end_write(out, &history->committed);
     write_u64(out, history->committed_id);
     end_write(out, &history->end);
-    write_u64(out, history->end_id);
+    end_write(out, &history->shared);
+    write_u64(out, history->shared_id);
+    write_u32(out, history->outdated_by);
 }
 
 static void history_read(struct reader *reader, struct link_history *history)
@@ -303,7 +305,9 @@ static void history_read(struct reader *reader, struct link_history *history)
     history->committed = end_read(reader);
     history->committed_id = read_u64(reader);
     history->end = end_read(reader);
-    history->end_id = read_u64(reader);
+    history->shared = end_read(reader);
+    history->shared_id = read_u64(reader);
+    history->outdated_by = read_u32(reader);
     reader->failed = reader->failed || history->run == 0;
 }
 

@@ -75,7 +75,7 @@ struct link_log {
 
 enum history_match {
     HISTORY_SAME,
-    HISTORY_OTHER_TAIL, /* the peer's log ends in another entry of the same term and index */
+    HISTORY_OTHER_TAIL, /* the peer's log has another entry of the same term and index */
     HISTORY_OTHER,      /* the peer has committed entries that this log should have, and lacks */
     HISTORY_FORKED /* both have committed different entries; that holds while both processes run */
 };
@@ -96,7 +96,9 @@ struct link_history {
     uint64_t term;
     struct history_mark ledger;
     struct consensus_end committed, end; /* of its log */
-    uint64_t committed_id, end_id;       /* of the stamps there */
+    struct consensus_end shared;         /* its last entry that the receiver's log may have too */
+    uint64_t committed_id, shared_id;    /* of the stamps there */
+    uint32_t outdated_by;                /* of fence_outdated_by */
 };
 
 /* Disk and map of a node. */

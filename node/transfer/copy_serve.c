@@ -251,7 +251,7 @@ void copy_on_stream(void *data, uint32_t peer, struct stream *stream)
     static const struct stream_callbacks callbacks = {
         .on_data = copy_on_data, .on_drain = copy_on_drain, .on_close = copy_on_close};
     struct node *node = data;
-    if (fence_is_outdated(node)) { /* it would offer, or defend, a history that was given up */
+    if (fence_outdated_by(node) != 0) { /* it would offer or defend an abandoned history */
         stream_close(stream, STATUS_OK, 0);
         return;
     }

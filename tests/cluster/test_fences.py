@@ -9,6 +9,7 @@ from membership import join
 from raft_files import Ledger
 from rollback import put_back
 from state_transfer import Weight
+from waits import proceed, reported_wait
 
 DIVERGED_STATUS = 76
 
@@ -56,7 +57,22 @@ async def a_node_of_another_history_is_no_part_of_a_quorum(run):
     assert await cluster.wait_exit(1, 30) == DIVERGED_STATUS
     await ledger.pay()
     assert await posted(await run.client(cluster, 3), ledger.account) == 9
-    assert f"payments up to seq {lost_seq} " in cluster.log_text(1)
+    assert f"ends at seq {lost_seq}," in cluster.log_text(1)
+
+
+@case(90, slow=True)
+async def only_the_later_history_offers_to_go_on(run):
+    ledger, _ = await forked(run)
+    cluster = ledger.cluster
+    await ledger.stop(3)
+    cluster.start(1)
+    join(cluster, 3)
+    assert await reported_wait(cluster, 2, "vote_withheld", 1) == 2
+    assert "node 1, which has another history" in (await cluster.status(2))["summary"]
+    assert "proceed" not in (await cluster.status(1))["summary"]
+    assert proceed(cluster, 2, 1).returncode == 0
+    assert await cluster.wait_exit(1, 30) == DIVERGED_STATUS
+    assert await posted(await run.client(cluster, await cluster.wait_leader()), ledger.account) == 8
 
 
 @case(90, slow=True)

@@ -461,7 +461,7 @@ static void attempt_begin(struct process *process)
     struct process *from = &processes[fetching->next];
     fetching->tries++;
     fetching->retry_ns = world.now_ns + COPY_RETRY_MS * MILLISECONDS;
-    if (!process_serves(from) || !connected(from, process)) {
+    if (!process_serves(from) || !connected(from, process) || fence_outdated_by(from->node) != 0) {
         return;
     }
     struct attempt *attempt = calloc(1, sizeof(*attempt));

@@ -109,14 +109,27 @@ static void return_watch(struct process *returning, uint64_t fork_index, bool is
     }
 }
 
-/* Power fails. The torn logs must not wait for a running node that cannot have their entries. */
-static void torn_beside(struct process *returning)
+/* What is special about a crash of all nodes, after which they start together. */
+enum crash {
+    CRASH_TEARS,   /* the logs are torn, and must not wait for a node that cannot have their entries
+                    */
+    CRASH_EARLY,   /* it comes at once, so that only the logs may have the new history */
+    CRASH_FORGETS, /* one node loses the new history, and so fits both */
+    CRASH_KINDS
+};
+
+static void crash_beside(struct process *returning, enum crash crash, struct backup *before_fork)
 {
-    pass(2 * SECONDS);
+    pass(crash == CRASH_EARLY ? 0 : 2 * SECONDS);
     all_kill();
     wire_heal();
+    if (crash == CRASH_FORGETS) {
+        backup_put_back(other_than(bit(returning)), before_fork, BACKUP_MACHINE);
+    }
     for (uint32_t i = 0; i < processes_count; i++) {
-        tails_tear(&processes[i]);
+        if (crash == CRASH_TEARS) {
+            tails_tear(&processes[i]);
+        }
         revive(&processes[i]);
     }
     pass(SECONDS);
@@ -137,6 +150,7 @@ void forks_older_point(struct dice *dice)
     for (uint32_t i = 0; i < processes_count; i++) {
         backups[i] = &processes[i] != returning ? backup_take(&processes[i]) : NULL;
     }
+    struct backup *before_fork = backup_take(other_than(bit(returning)));
     lost_history_write(returning, dice);
     const uint32_t others = ALL & ~bit(returning);
     only_among(others);
@@ -160,8 +174,8 @@ void forks_older_point(struct dice *dice)
     for (uint64_t count = UINT64_C(1) << dice_below(dice, 8); count > 0; count--) {
         pay_one(leader_of(others));
     }
-    if (processes_count == 3 && dice_chance(dice, 20)) {
-        torn_beside(returning);
+    if (processes_count == 3 && dice_chance(dice, 50)) {
+        crash_beside(returning, (enum crash)dice_below(dice, CRASH_KINDS), before_fork);
     }
     if (!returning->held) {
         return_watch(returning, fork_index, dice_chance(dice, 30));

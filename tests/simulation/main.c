@@ -220,7 +220,7 @@ static const char *const HELP =
     "                   lost-promotion, cut-off-holder, unheard-leader, unsent-promotion,\n"
     "                   unheard-promotion, half-lost, lost-removal, outdated-voters,\n"
     "                   older-point, split-site, old-boots-first, old-beside-new,\n"
-    "                   torn-during-copy\n"
+    "                   torn-during-copy, return-during-copy\n"
     "  --joins          disks are replaced as well, and two nodes leave and return\n"
     "  --mandates       an agent pays as well, while mandates and rules come and go\n"
     "  --cards          clients also use expiring credit, force, lower and limit changes\n"

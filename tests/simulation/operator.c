@@ -104,7 +104,7 @@ bool operator_sees_through(const struct process *away, uint64_t limit_s)
             if (process_serves(process)) {
                 is_named = is_named || held_awaited_by(process) != 0;
                 loses_nothing =
-                    loses_nothing || (told_takes_part(process->node) &&
+                    loses_nothing || (told_takes_part(process->node) && process->node->votes &&
                                       disk_holds(&process->disk, log.last_index, log.last_hash));
             }
         }

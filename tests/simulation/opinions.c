@@ -1,4 +1,5 @@
 /* Carries the questions about a transferred state, in place of node/transfer/copy_question.c. */
+#include "node/recovery/recovery.h"
 #include "node/transfer/copy_question.h"
 #include "node/transfer/transfer.h"
 #include "tests/simulation/process.h"
@@ -27,8 +28,9 @@ void copy_question_ask(struct node *node, const struct consensus_options *option
     (void)options;
     struct process *asker = &processes[node->id - 1];
     struct process *asked = &processes[peer - 1];
-    if (process_serves(asked) && !wire_is_cut(asker->place, asked->place) &&
-        !wire_is_cut(asked->place, asker->place) && asked->paused_until_ns <= world.now_ns) {
+    if (process_serves(asked) && fence_outdated_by(asked->node) == 0 &&
+        !wire_is_cut(asker->place, asked->place) && !wire_is_cut(asked->place, asker->place) &&
+        asked->paused_until_ns <= world.now_ns) {
         process_current = NULL;
         process_enter(asked, opinion_run, &(struct opinion){question, asked->node});
         process_current = asker;

@@ -116,21 +116,28 @@ void resizes_outdated_voters(struct dice *dice)
     pay_one(leader_of(ALL));
 }
 
-/* A new disk is silent while it copies the ledger. A torn log must not wait for the old one. */
-void resizes_torn_during_copy(struct dice *dice)
+/* Replaces the node, and returns its old machine once the new one copies the ledger. */
+static struct process *copy_begin(struct process *leader, struct process *fresh)
 {
-    struct process *leader = begin();
-    struct process *fresh = other_than(bit(leader));
     while (leader->disk.first <= MEMBERS_ENTRIES_BEHIND_MAX) { /* or the old vote goes at once */
         pay_one(leader);
     }
-    joins_replace(fresh);
+    struct process *old = joins_replace_machine(fresh);
     for (uint32_t ms = 0; fresh->fetching == NULL; ms++) {
         if (ms == 2 * WAIT_S * 1000) {
             world_fail("scenario: node %u never copies the ledger", fresh->id);
         }
         pass(MILLISECONDS / 2);
     }
+    return old;
+}
+
+/* A new disk is silent while it copies the ledger. A torn log must not wait for the old one. */
+void resizes_torn_during_copy(struct dice *dice)
+{
+    struct process *leader = begin();
+    struct process *fresh = other_than(bit(leader));
+    (void)copy_begin(leader, fresh);
     process_pause(fresh, 2 * WAIT_S * SECONDS);
     pass(dice_between(dice, 0, 2000) * MILLISECONDS);
     kill_one(leader);
@@ -138,4 +145,30 @@ void resizes_torn_during_copy(struct dice *dice)
     revive(leader);
     pay_one(leader_of(ALL));
     process_resume(fresh);
+}
+
+/* The old machine returns during the copy, so it may have entries that a torn log has lost. */
+void resizes_return_during_copy(struct dice *dice)
+{
+    struct process *leader = begin();
+    struct process *fresh = other_than(bit(leader));
+    struct process *lagging = other_than(bit(leader) | bit(fresh));
+    struct process *old = copy_begin(leader, fresh);
+    kill_one(fresh);
+    kill_one(lagging);
+    revive(old);
+    while (node_peer(leader->node, old->id)->log.raft_id != old->id) {
+        pass(100 * MILLISECONDS);
+    }
+    process_end(old, DEATH_KILL);
+    kill_one(leader);
+    tails_tear(leader);
+    revive(leader);
+    revive(lagging);
+    pass(dice_between(dice, 5, 8) * SECONDS);
+    if (process_leader() != NULL) {
+        world_fail("scenario: node %u does not wait for the old machine", leader->id);
+    }
+    revive(fresh);
+    pay_one(leader_of(ALL));
 }

@@ -10,5 +10,6 @@ void resizes_half_lost(struct dice *dice);
 void resizes_lost_removal(struct dice *dice);
 void resizes_outdated_voters(struct dice *dice);
 void resizes_torn_during_copy(struct dice *dice);
+void resizes_return_during_copy(struct dice *dice);
 
 #endif

@@ -398,6 +398,7 @@ static const struct scenario {
                  {"old-boots-first", 3, forks_old_boots_first},
                  {"old-beside-new", 3, forks_old_beside_new},
                  {"torn-during-copy", 3, resizes_torn_during_copy},
+                 {"return-during-copy", 3, resizes_return_during_copy},
                  {"round-trips", 3, failovers_round_trips},
                  {"deep-pipeline", 3, failovers_deep_pipeline},
                  {"dead-leader", 3, failovers_dead_leader},

@@ -46,7 +46,8 @@ static struct link_history at(const struct node *node, uint64_t index)
                                  .committed = {TERM, index},
                                  .committed_id = index,
                                  .end = {TERM, index},
-                                 .end_id = index};
+                                 .shared = {TERM, index},
+                                 .shared_id = index};
 }
 
 static int set_up(void **state)
@@ -112,7 +113,7 @@ static void the_log_shows_another_entry_of_the_same_term(void **state)
     EXPECT(false, 15, committed_id, 99);
     EXPECT(false, 15, ledger.seq, 14);
     EXPECT(false, 15, ledger.time_ns, 149);
-    EXPECT(false, 25, end_id, 99);
+    EXPECT(false, 25, shared_id, 99);
     assert_int_equal(node_peer(node, 2)->history.match, HISTORY_OTHER_TAIL);
 }
 
@@ -135,7 +136,7 @@ static void a_slower_history_is_found_at_its_next_entry(void **state)
     ledger = (struct history_mark){APPLIED + 1, APPLIED + 1, TERM, 405};
     report.ledger = at(node, 50).ledger;
     assert_false(admits(node, report));
-    assert_true(fence_is_outdated(node));
+    assert_int_equal(fence_outdated_by(node), 2);
     ledger = at(node, 45).ledger;
     assert_false(admits(node, report));
 }
@@ -181,6 +182,35 @@ static void two_quorums_of_different_eras_differ_even_when_idle(void **state)
     assert_false(admits(node, forced));
 }
 
+static void a_report_names_the_entry_where_raft_would_join_the_logs(void **state)
+{
+    struct node *node = &((struct node_rig *)*state)->node;
+    static const uint64_t cases[][3] = {
+        {TERM, 25, 25}, {TERM + 1, 25, 25}, {TERM + 1, 40, LAST}, {TERM - 1, 25, 0}, {TERM, 5, 0}};
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        struct link_item item;
+        node_peer(node, 2)->history.report.end = (struct consensus_end){cases[i][0], cases[i][1]};
+        fence_send(node, node_peer(node, 2));
+        assert_true(node_rig_sent(*state, 2, &item));
+        assert_int_equal(item.history.shared.index, cases[i][2]);
+        assert_int_equal(item.history.shared_id, cases[i][2]);
+    }
+}
+
+static void a_sole_voter_ignores_only_a_history_from_before_its_shrink(void **state)
+{
+    struct node *node = &((struct node_rig *)*state)->node;
+    node->voters = 1;
+    node->votes = true;
+    struct link_item item = {.kind = LINK_HISTORY, .history = at(node, 40)};
+    item.history.ledger.term = item.history.committed.term = TERM - 1;
+    assert_true(fence_passes(node, node_peer(node, 2), &item));
+    short_log_on_change(node, &(struct voters_change){.at = {TERM, 5}, .after = {{1}, 1}});
+    assert_false(fence_passes(node, node_peer(node, 2), &item));
+    item.history.committed.term = TERM;
+    assert_true(fence_passes(node, node_peer(node, 2), &item));
+}
+
 static void stamps_follow_truncations_and_snapshots(void **state)
 {
     struct node *node = &((struct node_rig *)*state)->node;
@@ -207,6 +237,8 @@ int main(void)
         TEST(a_leader_or_a_later_log_must_have_what_is_committed),
         TEST(each_broken_link_needs_a_new_comparison),
         TEST(two_quorums_of_different_eras_differ_even_when_idle),
+        TEST(a_report_names_the_entry_where_raft_would_join_the_logs),
+        TEST(a_sole_voter_ignores_only_a_history_from_before_its_shrink),
         TEST(stamps_follow_truncations_and_snapshots),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -258,9 +258,21 @@ static void test_log_item(void **state)
 static void test_history_item(void **state)
 {
     (void)state;
-    static const struct link_item item = {
-        .kind = LINK_HISTORY,
-        .history = {1, 2, 3, 4, HISTORY_FORKED, true, 5, {6, 7, 8, 9}, {10, 11}, {12, 13}, 14, 15}};
+    static const struct link_item item = {.kind = LINK_HISTORY,
+                                          .history = {1,
+                                                      2,
+                                                      3,
+                                                      4,
+                                                      HISTORY_FORKED,
+                                                      true,
+                                                      5,
+                                                      {6, 7, 8, 9},
+                                                      {10, 11},
+                                                      {12, 13},
+                                                      {14, 15},
+                                                      16,
+                                                      17,
+                                                      18}};
     struct link_item read;
     round_trip(&item, &read);
     assert_memory_equal(&read.history, &item.history, sizeof(item.history));
