@@ -47,7 +47,7 @@ static inline uint32_t consensus_era(uint64_t term)
 /* What a handshake says about its sender. Releases up to 0.5.0 say nothing: {0}. */
 struct consensus_standing {
     uint64_t member_index; /* of its newest committed members if they list it, or else 0 */
-    uint32_t era;          /* of its last log entry; 0 before Raft runs */
+    uint32_t era;          /* of its last log entry; before Raft runs, a lower bound */
     bool pays;             /* it is part of a quorum that commits */
 };
 
@@ -189,7 +189,7 @@ struct consensus_options {
     uv_loop_t *loop;
     const char *dir; /* raft's own directory; made by consensus_format */
     struct consensus_identity identity;
-    uint64_t member_index; /* for handshakes before Raft runs: consensus_member_index */
+    struct consensus_standing standing; /* until Raft runs */
     const struct consensus_peer *peers; /* all nodes, this one included; copied */
     uint32_t peers_count;
     char listen_host[HOST_BYTES_MAX + 1];

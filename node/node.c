@@ -210,7 +210,7 @@ void node_consensus_options(struct node *node, const struct config *config,
                                           .metrics = &node->metrics,
                                           .data = node};
     memcpy(options->listen_host, self->peer_listen_host, sizeof(options->listen_host));
-    options->member_index = consensus_member_index(options->dir, options->identity.raft_id);
+    options->standing = fence_stored_standing(node);
     options->callbacks = node_consensus_callbacks();
 }
 

@@ -106,7 +106,7 @@ enum status endpoint_open(struct endpoint *endpoint, const struct consensus_opti
     *endpoint = (struct endpoint){
         .loop = options->loop,
         .identity = options->identity,
-        .standing.member_index = options->member_index,
+        .standing = options->standing,
         .peers_count = options->peers_count,
         .metrics = options->metrics,
     };
@@ -247,6 +247,11 @@ enum refusal endpoint_check(struct endpoint *endpoint, const struct handshake *o
     /* It may be about to join, or have joined since this node's cluster.conf was written. */
     if (endpoint_meet(endpoint, certificate_node) == NULL) {
         return REFUSAL_UNKNOWN;
+    }
+    /* A node that repairs itself must not take the ledger of a quorum that it has left behind. */
+    if (endpoint->judge == NULL && other->standing.pays &&
+        other->standing.era < endpoint->standing.era) {
+        return REFUSAL_EARLIER;
     }
     const enum refusal refusal =
         endpoint->judge != NULL ? endpoint->judge(endpoint, other) : REFUSAL_NONE;

@@ -46,6 +46,7 @@ enum connection_kind {
         REPLACED,                                                                                  \
         "the node was replaced, and this data directory is its old one: switch that machine off")  \
     REFUSAL(SECOND, "another incarnation of the node answers at its address: stop one of them")    \
+    REFUSAL(EARLIER, "the peer is in a second cluster, which `payledgerd proceed` left behind")    \
     REFUSAL(OTHER, "a reason that this version does not know")
 
 enum refusal {

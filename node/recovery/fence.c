@@ -7,6 +7,7 @@
 
 #include "base/mutant.h"
 #include "base/system/log.h"
+#include "node/datadir/agreed_marker.h"
 #include "node/datadir/change_marker.h"
 #include "node/request/request.h"
 
@@ -254,6 +255,21 @@ uint32_t fence_outdated_by(const struct node *node)
         }
     }
     return 0;
+}
+
+struct consensus_standing fence_stored_standing(const struct node *node)
+{
+    const int dir_fd = datadir_fd(node->dir);
+    const uint64_t index =
+        consensus_member_index(datadir_raft_path(node->dir), datadir_identity(node->dir)->raft_id);
+    struct agreed_marker agreed = {0};
+    struct voters_change change = {0};
+    uint64_t term = agreed_marker_read(dir_fd, &agreed) == STATUS_OK ? agreed.newest.term : 0;
+    if (change_marker_read(dir_fd, &change) == STATUS_OK && change.at.index <= index &&
+        change.at.term > term) {
+        term = change.at.term;
+    }
+    return (struct consensus_standing){.member_index = index, .era = consensus_era(term)};
 }
 
 /* ---- giving way ----------------------------------------------------------------------------- */

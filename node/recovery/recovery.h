@@ -36,6 +36,8 @@ void fence_send(struct node *node, const struct peer_state *peer);
 bool fence_passes(struct node *node, struct peer_state *peer, const struct link_item *item);
 /* Compares the peer's last report again. A new leader can tell more than a follower. */
 void fence_compare(struct node *node, struct peer_state *peer);
+/* This node's standing by its files, for the connections that it makes before Raft runs. */
+struct consensus_standing fence_stored_standing(const struct node *node);
 /* on_handshake of consensus; its data is the node. */
 void fence_on_handshake(void *data, uint32_t id, const struct consensus_standing *theirs,
                         bool is_replaced);

@@ -211,6 +211,21 @@ static void a_sole_voter_ignores_only_a_history_from_before_its_shrink(void **st
     assert_true(fence_passes(node, node_peer(node, 2), &item));
 }
 
+static void a_node_that_repairs_itself_avoids_a_quorum_of_an_earlier_era(void **state)
+{
+    struct node *node = &((struct node_rig *)*state)->node;
+    struct endpoint endpoint = {.identity.raft_id = 1};
+    struct handshake peer = {.kind = CONNECTION_COPY, .from = 2, .to = 1, .standing.pays = true};
+    short_log_on_change(node, &(struct voters_change){.at = {RAFT_FORCED_TERMS, 5}});
+    endpoint.standing = fence_stored_standing(node); /* that change is not committed */
+    assert_int_equal(endpoint_check(&endpoint, &peer, 2), REFUSAL_NONE);
+    agreed_store(node, &(struct position){.level = 1, .index = 6, .term = RAFT_FORCED_TERMS + 1});
+    endpoint.standing = fence_stored_standing(node);
+    assert_int_equal(endpoint_check(&endpoint, &peer, 2), REFUSAL_EARLIER);
+    peer.standing.pays = false; /* it may only lag */
+    assert_int_equal(endpoint_check(&endpoint, &peer, 2), REFUSAL_NONE);
+}
+
 static void stamps_follow_truncations_and_snapshots(void **state)
 {
     struct node *node = &((struct node_rig *)*state)->node;
@@ -239,6 +254,7 @@ int main(void)
         TEST(two_quorums_of_different_eras_differ_even_when_idle),
         TEST(a_report_names_the_entry_where_raft_would_join_the_logs),
         TEST(a_sole_voter_ignores_only_a_history_from_before_its_shrink),
+        TEST(a_node_that_repairs_itself_avoids_a_quorum_of_an_earlier_era),
         TEST(stamps_follow_truncations_and_snapshots),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
