@@ -259,7 +259,7 @@ def documented(checkout):
         # Subscriptions and logins need a WebSocket, changes of members need more nodes.
         if not re.search(r"subscribe|session\.|discover|cluster\.(add|remove|lead)", name):
             yield {"rpc": text, "name": f"example {number} {name}",
-                   "measures": name in ("cluster.status", "cluster.clock")}
+                   "measures": name in ("cluster.status", "cluster.clock", "cluster.clients")}
 
 
 def requests(takes_any_reference):
