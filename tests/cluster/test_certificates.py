@@ -154,15 +154,18 @@ async def a_broken_peer_harms_nobody(run):
     short = struct.pack("<BBBBIQ", 3, 0, 2, 0, 0, 1) + b"x"
     vote = struct.pack("<BBBBIQQQQQQ", 3, 0, 2, 0, 0, 40, 2**64 - 2, victim, 2**40, 2**40, 1)
     good, bad = uuid.uuid4(), uuid.uuid4()
-    items = forwarded(book.bank, account, good, b'{"a":1}') + \
+    # Raft hears a peer that reports its log as earlier releases do, without comparing histories.
+    log = struct.pack("<HIQQ65x", 6, 81, victim, 1)
+    items = log + forwarded(book.bank, account, good, b'{"a":1}') + \
         forwarded(book.bank, account, bad, b'{"a":nonsense}')
     for target in others:
         before = (await cluster.metrics(target))["payledger_peer_refused_total"]
         raw = await peer_says(cluster, victim, target, RAFT, short)
         assert await raw.ended(), "the stream stays open after a damaged message"
         raw.close()
-        raw = await peer_says(cluster, victim, target, RAFT, vote)
         link = await peer_says(cluster, victim, target, LINK, struct.pack("<I", len(items)) + items)
+        await link.reader.readexactly(1)  # its receipt
+        raw = await peer_says(cluster, victim, target, RAFT, vote)
 
         async def counted():
             now = (await cluster.metrics(target))["payledger_peer_refused_total"]
