@@ -155,7 +155,7 @@ async def a_broken_peer_harms_nobody(run):
     vote = struct.pack("<BBBBIQQQQQQ", 3, 0, 2, 0, 0, 40, 2**64 - 2, victim, 2**40, 2**40, 1)
     good, bad = uuid.uuid4(), uuid.uuid4()
     # Raft hears a peer that reports its log as earlier releases do, without comparing histories.
-    log = struct.pack("<HIQQ65x", 6, 81, victim, 1)
+    log = item(6, struct.pack("<QQ65x", victim, 1))
     items = log + forwarded(book.bank, account, good, b'{"a":1}') + \
         forwarded(book.bank, account, bad, b'{"a":nonsense}')
     for target in others:
@@ -226,7 +226,7 @@ async def a_state_that_nobody_has_is_not_looked_for(run):
     thief, target = (number for number in cluster.nodes if number != leader)
     cluster.kill(thief)
     term, index = int((await cluster.status(leader))["term"]) + 1, 2**60
-    log = item(6, struct.pack("<9Q", thief, 1, 1, 1, 0, 0, 0, term, index))
+    log = item(6, struct.pack("<9Q9x", thief, 1, 1, 1, 0, 0, 0, term, index))
     link = await peer_says(cluster, thief, target, LINK, struct.pack("<I", len(log)) + log)
     raw = await peer_says(cluster, thief, target, RAFT, b"")
     for _ in range(30):
