@@ -30,10 +30,10 @@ void stamps_add(struct consensus *consensus, raft_index index, const struct raft
                 size_t count)
 {
     struct stamps *stamps = &consensus->guard.stamps;
-    const raft_index dropped = consensus->raft->trail.offset;
     if (consensus->callbacks.entry_stamp == NULL || consensus->guard.closing) {
         return;
     }
+    const raft_index dropped = consensus->raft->trail.offset;
     assert(index >= stamps->start && index > dropped);
     buffer_truncate(&stamps->list, (index - stamps->start) * STAMP_BYTES);
     if (dropped > stamps->start) {
