@@ -176,8 +176,9 @@ async def cancelling_stops_only_the_wait(t):
     queued, expired = t.pay(tag="queued"), t.pay(timeout=0.2)
     waiting = client.all([queued])
     failed(await client.one(expired), "Unavailable", says="queued")
-    await t.cancel("queued", "shared", "alone")
+    await t.cancel("queued")
     failed((await waiting)[0], "Cancelled")
+    await t.cancel("shared", "alone")  # this frees a request, which a queued call could take
     gate.open()
     (cancelled, neighbour), (alone,), *others = await asyncio.gather(*running)
     for outcome in (cancelled, alone):
