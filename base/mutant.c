@@ -6,11 +6,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Set before main(), so threads only read it. */
+static const char *active;
+
+__attribute__((constructor)) static void active_read(void)
+{
+    active = getenv("PAYLEDGER_MUTANT");
+}
+
 bool mutant_is_active(const char *name)
 {
-    /* Set before the first thread starts and never changed. */
-    const char *active = getenv("PAYLEDGER_MUTANT");
-    return active != NULL && strcmp(active, name) == 0;
+    /* Comparing the first letter avoids most calls of strcmp, which is slow under a sanitizer. */
+    return active != NULL && active[0] == name[0] && strcmp(active, name) == 0;
 }
 
 #else

@@ -1,8 +1,8 @@
 /*
  * Mutants: faults that are built in on purpose, so that the tests can prove that they would notice
- * them. They exist only in builds with PAYLEDGER_MUTANTS (preset "mutants"), where the environment
- * variable PAYLEDGER_MUTANT names the one that is active; everywhere else MUTANT() is false and
- * leaves no code. jepsen/mutants/ says for each what must catch it.
+ * them. They exist only in builds with PAYLEDGER_MUTANTS (presets "mutants" and "asan"), where the
+ * environment variable PAYLEDGER_MUTANT names the active one at startup. Elsewhere MUTANT() is
+ * false and leaves no code. jepsen/mutants/ says for each what must catch it.
  */
 #ifndef BASE_MUTANT_H
 #define BASE_MUTANT_H

@@ -58,6 +58,12 @@ def _parser():
     mutants_parser = commands.add_parser("mutants", help="the suite must go red on each")
     mutants_parser.add_argument("names", nargs="*")
     mutants_parser.add_argument("--fast", action="store_true", help="only those that CI runs")
+    mutants_parser.add_argument("--preset", choices=("mutants", "asan"), default="mutants",
+                                help="the build that has the mutants' switches")
+    mutants_parser.add_argument("--no-build", action="store_true",
+                                help="use the programs that are already built")
+    mutants_parser.add_argument("--jobs", type=int, default=1, metavar="N",
+                                help="run N unit tests or simulations at a time")
     mutants_parser.add_argument("--null", type=int, default=0, metavar="N",
                                 help="also run the unmutated build N times; it must stay green")
     _common(mutants_parser)
@@ -87,7 +93,7 @@ def _common(parser):
 
 
 def say(text):
-    print(text, flush=True)
+    print(f"{text}\n", end="", flush=True)  # one write, so that lines of threads do not mix
 
 
 def seed_of(options):
@@ -169,12 +175,17 @@ def walk(options):
 
 
 def mutants(options):
-    chosen = [m for m in mutant_files.load(options.names) if m.fast or not options.fast]
+    chosen = [m for m in mutant_files.load(options.names, options.preset)
+              if m.fast or not options.fast]
     if options.null or any(m.instrument == "jepsen" and not m.preset for m in chosen):
         check_binaries(options.build)
-    unbuilt = mutant_files.build(chosen, say)
-    killed = [mutant.preset not in unbuilt and mutant_files.hunt(mutant, options.build, say)
-              for mutant in chosen]
+    unbuilt = set() if options.no_build else mutant_files.build(chosen, say)
+    built = [mutant for mutant in chosen if mutant.preset not in unbuilt]
+    for mutant in built:
+        if not mutant.target:
+            check_binaries(mutant.build(options.build))
+    killed = mutant_files.hunt_all(built, options.build, options.jobs, say)
+    killed += [False] * (len(chosen) - len(built))
     green = [_null_run(options, chosen, number) for number in range(options.null)]
     return close(killed + green)
 

@@ -12,14 +12,21 @@ jepsen/mutants/NAME.json
     command      the others: the command, from the root of the repository; it must fail
     must         names of checkers, or words that the command says: one of them at least has to be
                  the one that catches it
-    budget_s     within so many seconds of runs
-    fast         whether CI runs it
+    budget_s     the command counts as hung after this time, which is at least 20 times `seconds`
+    seconds      what the kill takes: CPU time for "unit" and "simulation", otherwise wall time
+    fast         whether CI runs it, with `--preset asan`; `seconds` is then measured in that build
+
+To keep a kill cheap, name the unit test in PAYLEDGER_TEST, or start the simulator's range of seeds
+at one that kills. The rest of the range runs only if that seed no longer does.
 """
 
+import concurrent.futures
 import glob
 import json
 import os
+import signal
 import subprocess
+import tempfile
 import time
 
 from . import paths, runner, tools
@@ -27,12 +34,14 @@ from . import paths, runner, tools
 # A random test detects its mutants with most seeds, but not with all.
 UNIT_SEED = "100003"
 KEYS = {"name", "what", "instrument", "preset", "environment", "preloads", "run", "command", "must",
-        "budget_s", "fast"}
+        "budget_s", "seconds", "fast"}
+PRESET = "mutants"
+SEED_FAILED = "repeat with: payledger-sim"
 BUILD_S = 900
 
 
 class Mutant:
-    def __init__(self, path):
+    def __init__(self, path, preset=PRESET):
         with open(path, encoding="utf-8") as file:
             fields = json.load(file)
         unknown = set(fields) - KEYS
@@ -48,10 +57,15 @@ class Mutant:
         self.preloads = fields.get("preloads", [])
         self.run = fields.get("run")
         self.command = fields.get("command")
+        if self.preset == PRESET:
+            self.preset = preset
+            self.command = self.command and [word.replace(f"build/{PRESET}", f"build/{preset}")
+                                             for word in self.command]
         is_built = self.command and self.command[0].startswith("build/")
         self.target = os.path.basename(self.command[0]) if is_built else None
         self.must = fields["must"]
-        self.budget_s = fields["budget_s"]
+        self.budget_s = fields["budget_s"] if self.command else None
+        self.seconds = fields["seconds"]
         self.fast = fields.get("fast", False)
         if (self.instrument == "jepsen") != (self.run is not None):
             raise ValueError(f"{path}: a jepsen mutant has `run`, any other a `command`")
@@ -63,9 +77,10 @@ class Mutant:
         return os.path.join(paths.ROOT, "build", self.preset) if self.preset else default
 
 
-def load(names=None):
-    """All mutants, or those named."""
-    found = [Mutant(path) for path in sorted(glob.glob(os.path.join(paths.MUTANTS, "*.json")))]
+def load(names=None, preset=PRESET):
+    """All mutants, or those named. `preset` replaces the preset "mutants"."""
+    found = [Mutant(path, preset)
+             for path in sorted(glob.glob(os.path.join(paths.MUTANTS, "*.json")))]
     missing = set(names or ()) - {mutant.name for mutant in found}
     if missing:
         raise ValueError(f"no mutant {', '.join(sorted(missing))}")
@@ -91,20 +106,30 @@ def build(mutants, say):
     return failed
 
 
+def hunt_all(mutants, default_build, jobs, say):
+    """Returns a result of hunt() for each. Clusters share the network, so they run one by one."""
+    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        killed = list(pool.map(lambda mutant: hunt(mutant, default_build, say),
+                               [mutant for mutant in mutants if mutant.target]))
+    return killed + [hunt(mutant, default_build, say) for mutant in mutants if not mutant.target]
+
+
 def hunt(mutant, default_build, say):
-    """Tries to kill it within its budget; returns whether a checker did that was meant to."""
+    """Tries to kill it; returns whether a checker did that was meant to."""
     begin = time.monotonic()
     by = set()  # names of checkers
+    cpu = ""
     if mutant.command:
-        by = _command(mutant)
+        by, cpu_s = _command(mutant)
+        cpu = f" ({cpu_s:.2f} s of CPU)"
     else:
         for seed in mutant.run["seeds"]:
-            if time.monotonic() - begin > mutant.budget_s or by & set(mutant.must):
+            if by & set(mutant.must):
                 break
             by |= _live(mutant, seed, default_build)
     killed = bool(by & set(mutant.must))
     say(f"{mutant.name}: {'killed' if killed else 'SURVIVED'} in {time.monotonic() - begin:.1f} s"
-        + (f" by {', '.join(sorted(by))}" if by else "")
+        + cpu + (f" by {', '.join(sorted(by))}" if by else "")
         + ("" if killed or not by else f", wanted {', '.join(mutant.must)}"))
     return killed
 
@@ -118,11 +143,22 @@ def _live(mutant, seed, default_build):
 
 
 def _command(mutant):
-    try:
-        done = subprocess.run(mutant.command, cwd=paths.ROOT, capture_output=True, text=True,
-                              timeout=mutant.budget_s, check=False,
-                              env={**os.environ, "PAYLEDGER_SEED": UNIT_SEED, **mutant.environment})
-    except subprocess.TimeoutExpired:
-        return set()
-    text = done.stdout + done.stderr
-    return {name for name in mutant.must if done.returncode != 0 and name in text}
+    """Returns the words of `must` that the command failed with, and the CPU seconds it used."""
+    # A failed test frees nothing and removes nothing.
+    with tempfile.TemporaryDirectory(prefix="mutant-") as scratch, subprocess.Popen(
+            ["timeout", "--kill-after=10", str(mutant.budget_s), *mutant.command], cwd=paths.ROOT,
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            errors="replace",
+            env={**os.environ, "PAYLEDGER_SEED": UNIT_SEED, "ASAN_OPTIONS": "detect_leaks=0",
+                 "TMPDIR": scratch, **mutant.environment}) as child:
+        said = set()
+        for line in child.stdout:
+            said |= {words for words in mutant.must if words in line}
+            # The simulator's --stop would also stop at a failure of another kind.
+            if said and line.startswith(SEED_FAILED):
+                os.kill(child.pid, signal.SIGTERM)
+        _, status, usage = os.wait4(child.pid, 0)
+        child.returncode = os.waitstatus_to_exitcode(status)
+    by = {0: set(), 124: {f"a hang of {mutant.budget_s} s"},
+          127: {f"the lack of {mutant.command[0]}"}}.get(child.returncode, said)
+    return by, usage.ru_utime + usage.ru_stime

@@ -16,6 +16,12 @@
 #include "base/status.h"
 #include "base/u128.h"
 
+/* PAYLEDGER_TEST selects tests by name, with * and ? as wildcards. */
+#undef cmocka_run_group_tests
+#define cmocka_run_group_tests(tests, setup, teardown)                                             \
+    (cmocka_set_test_filter(getenv("PAYLEDGER_TEST")),                                             \
+     cmocka_run_group_tests_name(#tests, tests, setup, teardown))
+
 #define check_ok(expression)                                                                       \
     do {                                                                                           \
         enum status check_status_ = (expression);                                                  \

@@ -3,26 +3,23 @@
 
 #include "tests/support/check.h"
 
-static bool active_with(const char *name)
+/* The priority makes this run before the constructor that reads the variable. */
+__attribute__((constructor(101))) static void fault_name(void)
 {
-    assert_int_equal(setenv("PAYLEDGER_MUTANT", name, 1), 0);
-    const bool active = MUTANT("a-fault");
-    assert_int_equal(unsetenv("PAYLEDGER_MUTANT"), 0);
-    return active;
+    (void)setenv("PAYLEDGER_MUTANT", "a-fault", 1);
 }
 
 static void a_fault_is_active_only_where_it_is_built_in_and_named(void **state)
 {
     (void)state;
 #ifdef PAYLEDGER_MUTANTS
-    assert_true(active_with("a-fault"));
+    assert_true(MUTANT("a-fault"));
 #else
-    assert_false(active_with("a-fault"));
-#endif
-    assert_false(active_with("a-fault-more"));
-    assert_false(active_with("a"));
-    assert_false(active_with(""));
     assert_false(MUTANT("a-fault"));
+#endif
+    assert_false(MUTANT("a-fault-more"));
+    assert_false(MUTANT("a"));
+    assert_false(MUTANT(""));
 }
 
 int main(void)
