@@ -15,7 +15,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from unittest import mock
 
-from cluster import Cluster, slow
+from cluster import Cluster, patient
 from payledger import Client, OutcomeUnknown, Refused, new_id, new_key
 from payledger.testing import start_ledger
 from payledger_connect import cli
@@ -33,7 +33,7 @@ METADATA = {"amount": 5, "big": Decimal("1e999999"), "text": "\\u0000 \\ud800 ðŸ
 
 
 def wait_until(what, condition, seconds=60):
-    deadline = time.monotonic() + slow(seconds)
+    deadline = time.monotonic() + patient(seconds)
     while not (result := condition()):
         assert time.monotonic() < deadline, f"timed out waiting for {what}"
         time.sleep(0.02)
@@ -165,7 +165,7 @@ class Running:
         assert text in self.log(), self.log()
 
     def wait(self):
-        return self.process.wait(slow(60))
+        return self.process.wait(patient(60))
 
     def kill(self):
         self.process.kill()
@@ -200,7 +200,7 @@ class Case(unittest.TestCase):
         asyncio.run(cluster.wait_leader())
         self.nodes = ",".join(f"127.0.0.1:{node.client_port}" for node in cluster.nodes.values())
         ca = Path(cluster.pki, "ca.pem").read_text() if cluster.tls else None
-        self.client = self.enterContext(Client(self.nodes, ca=ca, timeout=slow(60)))
+        self.client = self.enterContext(Client(self.nodes, ca=ca, timeout=patient(60)))
         return cluster
 
     @contextlib.contextmanager

@@ -21,7 +21,7 @@ def csv(*lines):
                           for day, amount, text in lines)
 
 
-class Quick(BankCase):
+class Basic(BankCase):
     @classmethod
     def setUpClass(cls):
         cls.share_ledger()

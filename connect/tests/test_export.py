@@ -82,7 +82,7 @@ class LedgerZone(Case):
         self.assertEqual(december("--tz", "UTC"), (["first"], False))
 
 
-class Quick(ExportCase):
+class Basic(ExportCase):
     def test_csv_adds_up_to_every_balance(self):
         sums, rows = Counter(), self.connect("export", "csv").rows()
         for row in rows:

@@ -10,7 +10,7 @@ BOOKS = [(13, 100, "charge ch_4"), (13, 200, "ch_4"), (13, 200, "ch_41"), (13, 3
          (13, 400, LONG + " a"), (13, 400, LONG + " b"), (13, 500, "Straße 5"), (13, 500, "1001")]
 
 
-class Quick(BankCase):
+class Basic(BankCase):
     @classmethod
     def setUpClass(cls):
         cls.share_ledger()

@@ -22,7 +22,7 @@ cli.STOP_SECONDS_MAX = 0.1
 """
 
 
-class Quick(Case):
+class Basic(Case):
     def test_a_missing_driver_is_named(self):
         self.nodes = "127.0.0.1:2346"  # never contacted
         with mock.patch.dict(sys.modules, psycopg=None):

@@ -11,7 +11,7 @@ from support import open_books, pay
 SEED = int(os.environ.get("PAYLEDGER_SEED", 0))
 
 
-class Quick(BankCase):
+class Basic(BankCase):
     def check(self, status, payments, lines, *options):
         """Runs March 2100 in both directions, with and without balances. Returns the verdicts."""
         for sign in (1, -1):

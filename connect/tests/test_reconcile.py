@@ -21,7 +21,7 @@ CAMT = camt(statement("1480.50", entry("1500.5", details=[FIRST.format("")]),
                       entry("20", "DBIT", [SECOND.format("")]), entry(9, status="<Cd>PDNG</Cd>")))
 
 
-class Quick(BankCase):
+class Basic(BankCase):
     @classmethod
     def setUpClass(cls):
         cls.share_ledger()

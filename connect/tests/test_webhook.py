@@ -102,7 +102,7 @@ class WebhookCase(Case):
             input=json.dumps([{**one, "secret": secret} for one in self.server.seen])))
 
 
-class Quick(WebhookCase):
+class Basic(WebhookCase):
     def setUp(self):
         super().setUp()
         self.new_ledger()
@@ -131,14 +131,14 @@ class Quick(WebhookCase):
         self.server.answers = ["drop", "500", "307;Location: /other", "drip", "429;Retry-After: 1",
                                "204, then close"]
         sender = self.start(*self.command("--from", "0"),
-                            patch=f"{QUICK}; webhook.ATTEMPT_SECONDS_MAX = {slow(4):g}")
+                            patch=f"{QUICK}; webhook.ATTEMPT_SECONDS_MAX = {slow(6):g}")
         self.wait_delivered()
         ids, seen = self.expected(), self.server.seen
         self.assertEqual(self.ids(), [ids[0]] * 5 + ids)
         self.assertGreaterEqual(seen[5]["at"] - seen[4]["at"], 1)
         self.assertLess(*(seen[n]["headers"]["webhook-timestamp"] for n in (4, 5)))
         self.assertEqual(len(re.findall(rf"{ids[0]} \(age \d+ s\)", sender.log())), 5)
-        self.assertIn(f"no response within {slow(4):g} s", sender.log())
+        self.assertIn(f"no response within {slow(6):g} s", sender.log())
         self.assertNotIn(ids[1], sender.log())
         self.assertNotIn("private", sender.log())
 
@@ -357,8 +357,13 @@ class Full(WebhookCase):
     def test_tls_is_verified_on_both_sides(self):
         cluster = self.new_cluster(nodes=1, tls=True)
         open_books(self.client)
-        self.assertNotIn("?", self.rejected("pass --ca", *self.command("--from", "0"),
-                                            "--timeout", "300", status=4))
+        for timeout_ms in (300, 1000, 3000, 9000):
+            said = self.rejected("unreachable", *self.command("--from", "0"),
+                                 "--timeout", timeout_ms, status=4)
+            if not re.search("no (reply|connection)|queued", said):  # the last attempt has ended
+                break
+        self.assertIn("pass --ca", said)
+        self.assertNotIn("?", said)
         context, ca = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), f"{cluster.pki}/ca.pem"
         context.load_cert_chain(f"{cluster.pki}/node1.pem", f"{cluster.pki}/node1.key")
         accept = self.server.socket.accept

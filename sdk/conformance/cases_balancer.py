@@ -5,7 +5,7 @@ import os
 
 from cluster import Cluster, slow
 from proxy import Relay, error, instead
-from world import SDK, Ledger, call, case, failed, until, value
+from world import SDK, Ledger, call, case, failed, until, value, within
 
 RECOVERY_SECONDS = 10
 # Release 0.3.0 keeps its clients' connections open while it is cut off.
@@ -59,7 +59,7 @@ async def subscriber(t, *command):
     return process.stdout
 
 
-@case()
+@case(real_timeouts=True)
 async def clients_leave_a_cut_off_node_behind_one_address(t):
     build = OLD_BUILD if (OLD_BUILD / "payledgerd").exists() else t.world.build
     partition = await t.together(lambda: Partition().start(build))
@@ -87,8 +87,8 @@ async def clients_leave_a_cut_off_node_behind_one_address(t):
 
     await t.together(partition.cut)
     address.upstream_port = feed_address.upstream_port = t.ledger.cluster.nodes[2].client_port
-    paid, _, events, *_ = await asyncio.wait_for(asyncio.gather(
-        client.one(first), pay_with_short_deadlines(), *waits), slow(RECOVERY_SECONDS))
+    paid, _, events, *_ = await within(RECOVERY_SECONDS, asyncio.gather(
+        client.one(first), pay_with_short_deadlines(), *waits))
     assert {event["id"] for event in value(events)} == {value(paid)["id"], second["params"]["id"]}
     assert value(await client.one(call("account.get", {"id": t.shop})))["posted"] == 2
 

@@ -3,9 +3,8 @@ import asyncio
 import random
 import uuid
 
-from cluster import slow
 from proxy import Gate, error, ids_of, instead, passing
-from world import Ledger, call, case, coalescing, failed, new_id, until, value
+from world import Ledger, call, case, coalescing, deadlines, failed, new_id, until, value
 
 
 def distinct(proxy):
@@ -63,7 +62,7 @@ def comparable(one, dropped):
 
 @case(coalescing)
 async def coalesced_outcomes_equal_lone_ones(t):
-    calls = mixed_payments(3000 if t.world.ci else 300)
+    calls = mixed_payments(3000 if t.world.full else 300)
 
     async def outcomes(width):
         ledger = await Ledger.start(t.world.build, nodes=1)
@@ -105,7 +104,7 @@ async def an_unparsable_item_fails_alone(t):
 
 @case(coalescing)
 async def wide_refunds_keep_their_balances(t):
-    count = 200 if t.world.ci else 70
+    count = 200 if t.world.full else 70
     proxy, client = await t.behind()
     wide = call("pay", {"id": new_id(), "legs": [
         {"debit": t.bank, "credit": t.shop, "amount": 1000}] * 64})
@@ -153,8 +152,8 @@ async def a_rate_limit_shrinks_the_batches(t):
 @case(coalescing)
 async def queued_calls_get_the_code_that_holds_them_up(t):
     async def all_fail_with(code, client, count, seconds):
-        for _ in range(10):  # on a busy machine an attempt may really time out
-            outcomes = await client.all(t.payments(count, timeout=slow(seconds)))
+        for timeout in deadlines(seconds):  # a reply must arrive before the deadline
+            outcomes = await client.all(t.payments(count, timeout=timeout))
             errors = [one for one in outcomes if "error" in one]
             if {one["code"] for one in errors} == {code}:
                 break
@@ -173,7 +172,7 @@ async def queued_calls_get_the_code_that_holds_them_up(t):
     await asyncio.gather(*stuck)
 
 
-@case(coalescing)
+@case(coalescing, quick=True)
 async def only_unsettled_items_are_resent(t):
     async def spoil(_request, forward):
         reply = await forward()

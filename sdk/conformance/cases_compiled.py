@@ -82,7 +82,7 @@ async def install_java(t, top, repository):
     assert "amount(double)" in await does_not_compile(t, top, f"javac -cp {path} {source}")
 
 
-@case(lambda target: target.compiled, ci=True)
+@case(lambda target: target.compiled, full=True)
 async def the_library_installs_and_its_readme_runs(t):
     top = scratch(t)
     install = install_go if t.target.language == "go" else install_java
@@ -91,8 +91,9 @@ async def the_library_installs_and_its_readme_runs(t):
 
 @case(lambda target: target.language == "go")
 async def the_example_service_passes_its_test(t):
-    await run("go", "test", "-count=1", "-vet=off", seconds=240,
-              cwd=SDK.parent / "examples/checkout", env=t.world.environment())
+    (driver,) = await t.world.command("go")
+    await run(driver.with_name("example"), seconds=240, cwd=compiled.EXAMPLE,
+              env=t.world.environment())
 
 
 @case(lambda target: target.compiled)
@@ -100,8 +101,10 @@ async def the_tests_of_the_language_pass(t):
     command = t.target.command or await t.world.command(t.target.language)
     environment = t.world.environment()
     if t.target.language == "go":
-        await run("go", "test", "-count=1", "-vet=off", seconds=240, cwd=command[0].parent,
-                  env=environment)
+        tests = command[0].with_name("tests")
+        if not tests.exists():  # of a mutant
+            await compiled.build_go_tests(run, tests.parent, tests)
+        await run(tests, seconds=240, cwd=tests.parent, env=environment)
     else:
-        await run(*command[:-1], "checks.Checks", seconds=120,
+        await run(*command[:-1], "checks.Checks", seconds=240,
                   env={**environment, "PAYLEDGER_CA": "none.pem"})

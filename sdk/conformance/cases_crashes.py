@@ -1,8 +1,8 @@
 """Real nodes are killed and stopped under all clients at once."""
 import asyncio
 
-from cluster import slow, wait_until
-from world import call, case, failed, value
+from cluster import wait_until
+from world import call, case, failed, value, within
 
 
 async def repair(cluster):
@@ -13,9 +13,9 @@ async def repair(cluster):
     await cluster.wait_leader()
 
 
-@case()
+@case(quick=True, real_timeouts=True)
 async def no_payment_or_event_is_lost_when_leaders_die(t):
-    cluster, kills = t.ledger.cluster, 4 if t.world.ci else 2
+    cluster, kills = t.ledger.cluster, 4 if t.world.full else 2
     t.cleanups.append(lambda: t.together(lambda: repair(cluster)))
     client, consumer = await t.client(), await t.client()
     feed = {"from": 0, "accounts": [t.shop], "types": ["payment.posted"], "limit": 64}
@@ -65,7 +65,7 @@ async def no_payment_or_event_is_lost_when_leaders_die(t):
         if event["type"] == "payment.posted" and event["legs"][0]["credit"] == t.shop]
 
 
-@case()
+@case(real_timeouts=True)
 async def every_outcome_is_true_when_all_nodes_die(t):
     cluster = t.ledger.cluster
     t.cleanups.append(lambda: t.together(lambda: repair(cluster)))
@@ -85,10 +85,8 @@ async def every_outcome_is_true_when_all_nodes_die(t):
     running = client.all(calls)
     await t.together(kill)
     later = t.payments(40, timeout=1)
-    begin = asyncio.get_running_loop().time()
-    outcomes = await client.all(later)
     # Far below the client's own timeout, and far enough above 1 s for a busy machine.
-    assert asyncio.get_running_loop().time() - begin < slow(10)
+    outcomes = await within(10, client.all(later))
     calls, outcomes = calls + later, await running + outcomes
     await t.together(lambda: repair(cluster))
     for outcome, count in zip(outcomes, await t.ledger.posted(calls)):

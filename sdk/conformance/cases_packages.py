@@ -81,7 +81,7 @@ async def install_each_way(t, prepare, pay):
     return repository, project
 
 
-@case(lambda target: target.name == "node-http", ci=True)
+@case(lambda target: target.name == "node-http", full=True)
 async def the_npm_package_installs_and_pays(t):
     repository, project = await install_each_way(t, "echo '{}' >package.json", "node -e")
     (tarball,) = (repository / "sdk/typescript").glob("*.tgz")
@@ -95,7 +95,7 @@ async def the_npm_package_installs_and_pays(t):
         "the lock file names a registry host"
 
 
-@case(lambda target: target.name == "python-sync", ci=True)
+@case(lambda target: target.name == "python-sync", full=True)
 async def the_python_package_installs_and_pays(t):
     _, project = await install_each_way(
         t, "/usr/bin/python3 -m venv --without-pip --system-site-packages env; . env/bin/activate",
@@ -111,7 +111,7 @@ class Files(http.server.SimpleHTTPRequestHandler):
         pass
 
 
-@case(lambda target: target.name == "node-fetch", ci=True)
+@case(lambda target: target.name == "node-fetch", full=True)
 async def chromium_pays_over_fetch_and_websocket(t):
     server = http.server.ThreadingHTTPServer(
         ("127.0.0.1", 0), functools.partial(Files, directory=SDK))

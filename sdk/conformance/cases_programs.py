@@ -12,7 +12,7 @@ def blocks(text, language):
     return re.findall(rf"^```{language}\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
 
 
-@case(lambda target: target.name == "python-sync")
+@case(lambda target: target.name == "python-sync", quick=True)
 async def the_generated_files_are_current(_t):
     await run(SDK / "generate", "--check")
 
@@ -169,7 +169,7 @@ await client.account.statement({ id, to: '2200-01-01T00:00:00Z', final: true }).
     assert proxy.requests[0]["params"] == {"id": t.shop}
 
 
-@case(once_a_language, ci=True)
+@case(once_a_language, full=True)
 async def follow_from_a_unix_time_gets_a_warning(t):
     output = await t.script("""
 import logging, os
@@ -182,11 +182,11 @@ list(Client().follow(from_=1798761600))
 import { Client } from 'payledger'
 console.warn = (text) => { console.log(text); process.exit() }
 await new Client().follow({ from: 1798761600 }).pages().next()
-""", seconds=40)
+""")
     assert "2027-01-01T00:00:00Z" in output, output
 
 
-@case(once_a_language)
+@case(once_a_language, quick=True)
 async def the_programs_of_the_main_readme_need_no_accounts(t):
     ledger = await Ledger.start(t.world.build, nodes=1)
     (program,) = blocks((SDK.parent / "README.md").read_text(),
@@ -232,7 +232,7 @@ for (const program of ['/nonexistent/payledgerd', '/bin/false']) {
     assert "set PAYLEDGERD" in output and "exited at start" in output, output
 
 
-@case(once_a_language)
+@case(once_a_language, quick=True)
 async def the_readme_runs_as_printed(t):
     program = "\n".join(blocks(readme(t.target), "python" if t.target.python else "js"))
     # The helper provides the empty ledger that the README asks for, and is never stopped.
@@ -244,6 +244,6 @@ os.environ["PAYLEDGER_NODES"] = first.url
 import process from 'node:process'
 process.env.PAYLEDGER_NODES = (await (await import('payledger/testing')).startLedger()).url
 """
-    lines = (await t.script(start + program, seconds=60, NO_COLOR="1")).splitlines()
+    lines = (await t.script(start + program, NO_COLOR="1")).splitlines()
     expected = re.findall(r"(?:#|//) prints (.*)", program)
     assert expected and [line for line in lines if line in expected] == expected, lines

@@ -4,7 +4,7 @@ import subprocess
 
 from cluster import slow
 from proxy import DROP, TRUNCATE, Gate, after, error, ids_of, instead, passing
-from world import call, case, coalescing, failed, new_key, until, value
+from world import call, case, coalescing, deadlines, failed, new_key, until, value
 
 
 def batch(t, count=2, **options):
@@ -12,7 +12,15 @@ def batch(t, count=2, **options):
                                   "items": [t.fields() for _ in range(count)]}, **options)
 
 
-@case()
+async def expires_in_the_queue(client, one):
+    for seconds in deadlines(0.2):
+        outcome = await client.one({**one, "timeout": seconds})
+        if outcome.get("code") != "aborted":  # in Go, a deadline can pass before the call starts
+            break
+    failed(outcome, "Unavailable", says="queued")
+
+
+@case(quick=True)
 async def a_lost_answer_is_replayed(t):
     for fault in (DROP, TRUNCATE, 502, 200, error("unknown")):
         proxy, client = await t.behind(after(fault), passing)
@@ -23,7 +31,7 @@ async def a_lost_answer_is_replayed(t):
         assert await t.ledger.posted([payment]) == [1] and await client.retries() >= 1
 
 
-@case()
+@case(quick=True)
 async def doubt_outlasts_a_revoked_key(t):
     for calls in ([t.pay()], [batch(t)], *[t.payments(3)] * coalescing(t.target)):
         user, key = await t.user()
@@ -71,7 +79,11 @@ async def a_recorded_answer_settles_doubt(t):
 @case()
 async def a_failed_connect_is_no_doubt(t):
     dead = t.url(t.world.dead_port)
-    outcome = await (await t.client(dead)).one(t.pay(timeout=slow(1)))
+    for seconds in deadlines(0.3):
+        client = await t.client(dead)
+        outcome = await client.one(t.pay(timeout=seconds))
+        if await client.retries():
+            break
     failed(outcome, "Unavailable" if t.target.sees_connects else "OutcomeUnknown", "unreachable",
            says=dead)
     client = await t.client(dead, dead + "/other", t.ledger.urls(t.target.scheme)[0])
@@ -84,23 +96,26 @@ async def the_deadline_ends_a_stalled_call(t):
 
     async def stall_one_node(request, forward):
         return await (gate(request, forward) if stalled else forward())
-    proxies = [await t.proxy(stall_one_node) for _ in range(2)]
-    client = await t.client(*proxies)
-    for _ in range(20):  # on a busy machine the deadline may pass before the request is sent
-        outcome = await client.one(t.pay(timeout=1))
-        if outcome.get("error") != "Unavailable":
+    for seconds in deadlines(0.5):
+        proxies = [await t.proxy(stall_one_node) for _ in range(2)]
+        client = await t.client(*proxies)
+        outcome = await client.one(t.pay(timeout=seconds))
+        if any(proxy.requests for proxy in proxies):
             break
     failed(outcome, "OutcomeUnknown", "unreachable", says="no final answer within")
-    await until("the request", lambda: gate.held)
     stalled.clear()
     value(await client.one(t.pay()))
     assert all(proxy.requests for proxy in proxies), "the client stayed on the stalled node"
 
 
-@case()
+@case(real_timeouts=True)
 async def a_late_answer_is_not_given_to_another_call(t):
     gate = Gate()
-    _, client = await t.behind(gate, passing)
+
+    async def after_the_first(_request, forward):
+        await until("the first attempt", lambda: gate.held)
+        return await forward()
+    _, client = await t.behind(gate, after_the_first)
     first, second = t.payments(2)
     assert value(await client.one(first))["replayed"] is True
     gate.open()
@@ -126,25 +141,22 @@ async def retry_after_is_honoured(t):
 async def failover_moves_once_and_not_for_overload(t):
     for fault, count, used in ((error("overloaded"), 1, 1), (error("no_leader"), 3, 2),
                                (DROP, 3, 2)):
-        for _ in range(5):  # an attempt that times out on a busy machine also moves the client
-            seen = []
+        seen = []
 
-            async def fail_together(request, forward):
-                seen.append(request)
-                if len(seen) > count:
-                    return await forward()
-                await until("all calls", lambda: len(seen) >= count)
-                return fault
-            proxies = [await t.proxy(fail_together) for _ in range(3)]
-            client = await t.client(*proxies)
-            for outcome in await client.all([call("ledger.info")] * count):
-                value(outcome)
-            if await client.retries() == count:
-                break
+        async def fail_together(request, forward):
+            seen.append(request)
+            if len(seen) > count:
+                return await forward()
+            await until("all calls", lambda: len(seen) >= count)
+            return fault
+        proxies = [await t.proxy(fail_together) for _ in range(3)]
+        client = await t.client(*proxies)
+        for outcome in await client.all([call("ledger.info")] * count):
+            value(outcome)
         assert sum(bool(proxy.requests) for proxy in proxies) == used, fault
 
 
-@case()
+@case(quick=True)
 async def an_explicit_batch_is_resent_whole(t):
     def spoil(fault):
         async def rule(_request, forward):
@@ -173,9 +185,9 @@ async def cancelling_stops_only_the_wait(t):
                     lambda: len({ids_of(r)[0] for r in proxy.requests}) == count)
         running.append(client.all([one]))
     await until("four requests", lambda: len({ids_of(r)[0] for r in proxy.requests}) == 4)
-    queued, expired = t.pay(tag="queued"), t.pay(timeout=0.2)
+    queued, expired = t.pay(tag="queued"), t.pay()
     waiting = client.all([queued])
-    failed(await client.one(expired), "Unavailable", says="queued")
+    await expires_in_the_queue(client, expired)
     await t.cancel("queued")
     failed((await waiting)[0], "Cancelled")
     await t.cancel("shared", "alone")  # this frees a request, which a queued call could take
@@ -210,7 +222,7 @@ async def a_caller_that_leaves_a_shared_request_is_in_doubt(t):
         failed(early, "OutcomeUnknown")
 
 
-@case()
+@case(quick=True)
 async def close_waits_for_calls_and_ends_follow(t):
     gate = Gate()
 
@@ -243,10 +255,7 @@ async def at_most_64_requests_are_in_flight(t):
     # The calls differ, so that the retry of a slow one does not count as another call.
     running = client.all([call("ledger.info", {"min_seq": at + 1}) for at in range(64)])
     await until("64 calls", lambda: len({one["params"]["min_seq"] for one in proxy.requests}) == 64)
-    late = {"code": "aborted"}
-    while late.get("code") == "aborted":  # in Go, a deadline can pass before the call starts
-        late = await client.one(call("ledger.digest", timeout=0.2))
-    failed(late, "Unavailable", says="queued")
+    await expires_in_the_queue(client, call("ledger.digest"))
     opened.set()
     assert all("value" in outcome for outcome in await running)
     assert {request["method"] for request in proxy.requests} == {"ledger.info"}

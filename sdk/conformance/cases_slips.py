@@ -20,7 +20,7 @@ async def warnings(t):
     return [text for text in value(await t.driver.send("warnings")) if "; use " in text]
 
 
-@case()
+@case(quick=True)
 async def a_missing_amount_never_means_everything(t):
     client = await t.client()
     sale, hold = t.pay(amount=500), call("reserve", t.fields(amount=500, hold_seconds=600))
@@ -52,7 +52,7 @@ async def a_hold_is_lowered_and_captured_by_force_only_with_an_amount(t):
     assert [after["legs"][0][name] for name in ("lowered", "captured", "excess")] == [100, 450, 50]
 
 
-@case()
+@case(quick=True)
 async def expiring_credit_is_spent_first(t):
     client, main, gift = await t.client(), f"{t.prefix}:main", f"{t.prefix}:gift"
     spend = {"debit": main, "credit": t.shop, "use_expiring": True}
@@ -218,7 +218,7 @@ async def a_reservation_succeeds_only_while_it_is_held(t):
     assert failed(await blind.one(more), "OutcomeUnknown")["id"] == more["params"]["id"]
 
 
-@case()
+@case(quick=True)
 async def a_batch_names_its_refused_and_pending_items(t):
     client, paid = await t.client(), t.fields()
     value(await client.one(call("pay", paid)))

@@ -8,8 +8,8 @@ from pathlib import Path
 
 from cluster import slow
 from proxy import DROP, error, instead, passing
-from world import (HERE, Ledger, call, case, failed, new_id, new_key, once_a_language, scripted,
-                   value)
+from world import (HERE, Ledger, call, case, deadlines, failed, new_id, new_key, once_a_language,
+                   scripted, value)
 
 VECTORS = json.loads((HERE / "vectors.json").read_text())
 
@@ -18,7 +18,7 @@ async def apply(t, name, inputs):
     return value(await t.driver.send("apply", name=name, inputs=inputs))
 
 
-@case(lambda target: once_a_language(target) or target.compiled)
+@case(lambda target: once_a_language(target) or target.compiled, quick=True)
 async def amounts_and_ids_match_the_vectors(t):
     for text, scale, units, printed in VECTORS["amounts"]:
         assert await apply(t, "parse_amount", [[text, scale]]) == [{"value": int(units)}]
@@ -39,7 +39,7 @@ async def amounts_and_ids_match_the_vectors(t):
     assert len(set(ids)) == 500 and all(one.version == 7 and one.int >> 80 > begin for one in ids)
 
 
-@case()
+@case(quick=True)
 async def simulations_sums_and_account_metadata_have_their_types(t):
     client, metadata = await t.client(), {"posted": "12"}
     shop = value(await client.one(call("account.update", {"id": t.shop, "metadata": metadata})))
@@ -54,7 +54,7 @@ async def simulations_sums_and_account_metadata_have_their_types(t):
     assert sums["credit_normal"] == {"accounts": 1, "posted": -5, "held": 0}, sums
 
 
-@case()
+@case(quick=True)
 async def metadata_is_erased_by_the_seq_and_time_of_its_result(t):
     client = await t.client()
     paid = value(await client.one(t.pay(metadata={"name": "Ada"})))
@@ -87,7 +87,7 @@ async def a_sum_follows_its_cursor(t):
     assert sums.get("credit_normal") == {"accounts": accounts, "posted": 0, "held": 0}, sums
 
 
-@case()
+@case(quick=True)
 async def amounts_are_exact(t):
     client, most = await t.client(), 2 ** 112 - 1
     metadata = {"amount": "12", "posted": 1.5, "inner": {"max": ["7"]}, "__proto__": {"a": "é"}}
@@ -161,7 +161,7 @@ async def bad_options_are_rejected(t):
         failed((await t.open(**given))[1], "ValueError", says=says)
 
 
-@case()
+@case(quick=True)
 async def holds_are_raised_and_captured_in_parts(t):
     client = await t.client()
     fields = t.fields(amount=50, hold_seconds=600)
@@ -176,7 +176,7 @@ async def holds_are_raised_and_captured_in_parts(t):
     assert (results[3]["legs"][0]["amount"], results[3]["legs"][0]["asked"]) == (8, 9)
 
 
-@case()
+@case(quick=True)
 async def wrappers_return_only_what_is_posted(t):
     client = await t.client()
     first, second = (call("hold", t.fields(amount=50, hold_seconds=600)) for _ in range(2))
@@ -197,7 +197,7 @@ async def wrappers_return_only_what_is_posted(t):
     await t.ledger.ask("rule.end", id=t.prefix)
 
 
-@case()
+@case(quick=True)
 async def lists_go_on_after_empty_pages(t):
     async def empty(request, _forward):
         return {"result": {"lines": [], "cursor": request["params"]["cursor"]}}
@@ -212,7 +212,7 @@ async def lists_go_on_after_empty_pages(t):
     assert len(events) == 6 and proxy.requests[-1]["params"]["limit"] == 1000
 
 
-@case()
+@case(quick=True)
 async def reads_by_effective_time_are_paged_and_lack_holds(t):
     client = await t.client()
     await client.all([t.pay(amount=day, effective_at=f"2024-12-0{day}T12:00:00Z")
@@ -297,7 +297,7 @@ try { new Client() } catch (error) { console.log(error.message) }
         PLAIN=t.ledger.urls("http")[0])
 
 
-@case()
+@case(quick=True)
 async def tls_keys_and_hosts_fail_with_a_reason(t):
     private = await t.world.once("private", lambda: private_ledger(t))
     await t.open_accounts(private)
@@ -325,8 +325,8 @@ async def tls_keys_and_hosts_fail_with_a_reason(t):
         plain = t.ledger.urls(t.target.scheme + "s")[0]
         await fails("Unavailable", "does not use TLS", plain, ca=own)
         client = await t.client(t.url(private.cluster.nodes[1].client_port))
-        for _ in range(10):  # the hint needs a last attempt that was not cut short by the deadline
-            outcome = await client.one(call("ledger.info", timeout=slow(0.3)))
+        for seconds in deadlines(0.3):  # the hint needs a last attempt that was not cut short
+            outcome = await client.one(call("ledger.info", timeout=seconds))
             if "TLS" in outcome.get("message", ""):
                 break
         failed(outcome, "Unavailable", says="If the nodes use TLS")

@@ -1,4 +1,5 @@
 // Runs the TypeScript library for the conformance suite: JSON lines of commands and answers.
+import { createRequire } from 'node:module'
 import { createInterface } from 'node:readline'
 import process from 'node:process'
 import { inspect } from 'node:util'
@@ -11,6 +12,15 @@ const retries = new Map()
 const controllers = new Map()
 const camel = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase())
 const milliseconds = (seconds) => seconds === undefined ? undefined : seconds * 1000
+
+// The time limit of an attempt is no option of the library, so this reaches into it.
+const { Flight } = createRequire(createRequire(import.meta.url).resolve('payledger'))('./flight.js')
+const fly = Flight.prototype.run
+let attemptFactor = 1
+Flight.prototype.run = function () {
+  this.attemptMs *= attemptFactor
+  return fly.call(this)
+}
 
 function revive(_, value) {
   if (value?.$int) return BigInt(value.$int)
@@ -81,6 +91,7 @@ const commands = {
   scale: ({ client, code }) => clients.get(client).scale(code),
   cancel: ({ tags }) => tags.forEach((tag) => controllers.get(tag).abort()),
   close: ({ client }) => clients.get(client).close(),
+  stretch({ factor }) { attemptFactor = factor },
   warnings: () => warnings.splice(0),
   retries: ({ client }) => retries.get(client),
   apply: ({ name, inputs }) => Promise.all(inputs.map((input) =>

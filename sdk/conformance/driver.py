@@ -13,8 +13,10 @@ import sys
 import traceback
 
 import payledger
+from payledger import _flight
 
 ASYNC = sys.argv[1] == "async"
+ATTEMPT_SECONDS = _flight.ATTEMPT_SECONDS
 clients, tagged, retries, warnings = {}, {}, [], []
 
 
@@ -109,6 +111,9 @@ class Commands:
 
     def close(client):
         return perform(clients[client].close)
+
+    def stretch(factor):
+        _flight.ATTEMPT_SECONDS = ATTEMPT_SECONDS * factor
 
     def retries(client):
         return len(retries)

@@ -19,7 +19,7 @@ async def attempt(function, trial, meeting, seconds):
     """Returns the text of the failure, or None."""
     try:
         try:
-            await trial.begin()
+            await trial.begin(function.real_timeouts)
             await asyncio.wait_for(function(trial), slow(seconds))
         finally:
             try:
@@ -44,13 +44,14 @@ async def run_case(world, function, drivers, seconds=CASE_SECONDS_MAX):
     return {target.name: failure for (target, _), failure in zip(targets, failures)}
 
 
-async def run_cases(world, cases, targets):
+async def run_cases(world, cases, targets, wanted):
     started = await asyncio.gather(*(Driver().start(world, one) for one in targets))
     drivers, verdicts = list(zip(targets, started)), []
     try:
         for function in cases:
             begin = time.monotonic()
-            failures = await run_case(world, function, drivers)
+            failures = await run_case(world, function,
+                                      [one for one in drivers if wanted(function, one[0])])
             if failures:
                 print(f"{function.__name__:<58} {'FAILED' if any(failures.values()) else 'ok':<6} "
                       f"{len(failures)} clients {time.monotonic() - begin:6.2f} s", flush=True)
@@ -80,25 +81,40 @@ async def other_runtimes():
             *node_targets("bun", [bun])[:2]]
 
 
+def tier_of(function, target):
+    return "quick" if function.quick and not target.compiled else "ci"
+
+
 async def execute(options):
     world = World(os.path.abspath(options.build), options.ci)
     cases = [one for one in CASES
-             if (one.__name__ in options.names if options.names else options.ci or not one.ci)]
+             if (one.__name__ in options.names if options.names else options.ci or not one.full)]
+    targets = await other_runtimes() if options.runtimes else node_targets() + python_targets()
+    # A plain run needs neither Go nor a JDK.
+    if options.ci or options.client or options.mutants or options.tier == "ci":
+        targets += compiled_targets()
+    targets = [one for one in targets if options.client in one.name]
+    if options.prepare:
+        await asyncio.gather(*(world.command(one.language) for one in targets if one.compiled))
+        return []
     if options.mutants:
         return await importlib.import_module("mutants").check(world, cases, run_case,
                                                               options.client)
-    targets = await other_runtimes() if options.runtimes else node_targets() + python_targets()
-    if options.ci or options.client:  # a plain run needs neither Go nor a JDK
-        targets += compiled_targets()
-    return await run_cases(world, cases, [one for one in targets if options.client in one.name])
+    return await run_cases(world, cases, targets,
+                           lambda *pair: options.tier in (None, tier_of(*pair)))
 
 
 def main(description):
     parser = argparse.ArgumentParser(prog="sdk/test", description=description)
     parser.add_argument("--build", default=str(SDK.parent / "build/release"), metavar="DIR",
                         help="the directory of payledgerd and payledger")
-    parser.add_argument("--ci", action="store_true",
-                        help="full sizes, Go, Java, Chromium, and installed packages")
+    size = parser.add_mutually_exclusive_group()
+    size.add_argument("--tier", choices=("quick", "ci"),
+                      help="quick (the default), or only what CI adds to it")
+    size.add_argument("--ci", action="store_true",
+                      help="everything: both tiers at full sizes, Chromium, and installed packages")
+    parser.add_argument("--prepare", action="store_true",
+                        help="only install and compile what the same run would need")
     parser.add_argument("--mutants", action="store_true",
                         help="break each safety rule, and check that its case then fails")
     parser.add_argument("--runtimes", action="store_true",
@@ -111,7 +127,9 @@ def main(description):
         importlib.import_module(f"cases_{topic}")
     for name in set(options.names) - {one.__name__ for one in CASES}:
         parser.error(f"there is no case named {name}")
-    if not os.access(os.path.join(options.build, "payledgerd"), os.X_OK):
+    if not (options.ci or options.names or options.client or options.mutants or options.runtimes):
+        options.tier = options.tier or "quick"
+    if not options.prepare and not os.access(os.path.join(options.build, "payledgerd"), os.X_OK):
         parser.error(f"there is no payledgerd in {options.build}: build it, or use --build")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     try:
@@ -119,5 +137,7 @@ def main(description):
             os.P_WAIT, SDK / "prepare", "prepare") == 0 else [False]
     finally:
         stop_everything()
+    if options.prepare:
+        return 0 if all(verdicts) else 1
     print(f"{verdicts.count(True)} passed, {verdicts.count(False)} failed")
     return 0 if verdicts and all(verdicts) else 1

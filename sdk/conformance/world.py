@@ -7,7 +7,6 @@ import itertools
 import json
 import os
 import socket
-import tempfile
 import uuid
 from decimal import Decimal
 from pathlib import Path
@@ -20,6 +19,8 @@ HERE = Path(__file__).resolve().parent
 SDK = HERE.parent
 CASES = []
 AMOUNTS = ("amount", "amounts", "max", "min", "overdraft", "total")
+TICK_SECONDS = 0.1
+ATTEMPT_FACTOR = 20  # stretches the 2 s after which a client repeats a request
 
 
 class Target(collections.namedtuple("Target", "name command scheme options")):
@@ -48,10 +49,15 @@ def compiled_targets():
     return [Target(f"{language}-http", None, "http", {}) for language in ("go", "java")]
 
 
-def case(where=lambda target: True, ci=False):
-    """Marks a case. It runs for all targets that `where` accepts, at the same time."""
+def case(where=lambda target: True, quick=False, full=False, real_timeouts=False):
+    """Marks a case. It runs for all targets that `where` accepts, at the same time.
+
+    It belongs to the ci tier, unless it is `quick` or only for a `full` run. Without
+    `real_timeouts`, a stalled machine causes no election and no second attempt of a client.
+    """
     def mark(function):
-        function.where, function.ci = where, ci
+        function.where, function.quick, function.full = where, quick, full
+        function.real_timeouts = real_timeouts
         CASES.append(function)
         return function
     return mark
@@ -110,6 +116,23 @@ async def until(what, probe):
     return await wait_until(what, 20, ask, 0.01)
 
 
+async def within(seconds, future):
+    """Awaits a future with a time limit. It counts ticks, so a stalled machine uses up only one."""
+    for _ in range(round(slow(seconds) / TICK_SECONDS)):
+        await asyncio.wait([future], timeout=TICK_SECONDS)
+        if future.done():
+            return future.result()
+    future.cancel()
+    raise AssertionError(f"not finished within {slow(seconds):g} s")
+
+
+def deadlines(seconds):
+    """Growing timeouts, for a call that must reach a certain state before its deadline passes."""
+    while seconds < 20:
+        yield slow(seconds)
+        seconds *= 2
+
+
 class Ledger:
     """A cluster, as the runner asks it without any library."""
 
@@ -162,11 +185,10 @@ class Ledger:
 class World:
     """What all cases share. `place` has the driver for Node.js, and `python_path` the package."""
 
-    def __init__(self, build, ci):
-        self.build, self.ci = build, ci
+    def __init__(self, build, full):
+        self.build, self.full = build, full
         self.place, self.python_path = HERE, SDK / "python"
         self.made = {}
-        self.builds = tempfile.TemporaryDirectory(prefix="payledger-drivers-")
         # Bound, but not listening: every connection to it is refused.
         self.dead = socket.socket()
         self.dead.bind(("127.0.0.1", 0))
@@ -182,8 +204,7 @@ class World:
 
     async def command(self, language):
         """The command of a compiled driver, which is built on first use."""
-        return await self.once(language, lambda: compiled.build(
-            run, compiled.copy_sources(language, Path(self.builds.name))))
+        return await self.once(language, lambda: compiled.prepare(run, language))
 
     def environment(self):
         inherited = {name: text for name, text in os.environ.items()
@@ -319,7 +340,8 @@ class Trial:
         self.bank, self.shop = f"{self.prefix}:bank", f"{self.prefix}:shop"
         self.cleanups = []
 
-    async def begin(self):
+    async def begin(self, real_timeouts):
+        value(await self.driver.send("stretch", factor=1 if real_timeouts else ATTEMPT_FACTOR))
         self.ledger = await self.world.ledger()
         await self.open_accounts(self.ledger)
 
@@ -388,7 +410,7 @@ class Trial:
             **{"accounts": [f"{self.prefix}:*"], **fields})
         return name, key
 
-    async def script(self, text, seconds=20, **environment):
+    async def script(self, text, seconds=60, **environment):
         """Runs a program of the target's language, which must exit by itself."""
         suffix = ".py" if self.target.python else ".mjs"
         directory = Path(self.ledger.cluster.dir, self.prefix)

@@ -63,6 +63,7 @@ final class Driver {
         case "calls" -> calls(client, command.get("calls"), command.get("width").asInt());
         case "iterate" -> () -> iterate(client, command);
         case "scale" -> () -> client.scale(command.get("code").asText());
+        case "stretch" -> () -> System.setProperty("attemptFactor", command.get("factor").asText());
         case "retries" -> RETRIES.get(name)::get;
         case "warnings" -> () -> {
           List<String> found = new ArrayList<>();

@@ -29,6 +29,7 @@ type call struct {
 
 type command struct {
 	Number, Width, Take    int
+	Factor                 int64
 	Op, Client, Code, Name string
 	Pages                  bool
 	Call                   call
@@ -259,6 +260,8 @@ func begin(c command) func() (any, error) {
 		return func() (any, error) { return client.Scale(context.Background(), c.Code) }
 	case "close":
 		return func() (any, error) { return nil, client.Close() }
+	case "stretch":
+		payledger.AttemptFactor.Store(c.Factor)
 	case "retries":
 		value = retries[c.Client].Load()
 	case "warnings":
