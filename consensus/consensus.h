@@ -197,6 +197,7 @@ struct consensus_options {
     const char *tls_ca_path, *tls_cert_path, *tls_key_path;
     uint32_t heartbeat_ms;
     uint32_t election_timeout_ms;
+    bool stable_leader;         /* for tests: no election timeout between connected nodes */
     bool announces_commits;     /* at once, where a follower would wait for the next heartbeat */
     uint64_t snapshot_bytes;    /* entries applied between two snapshots */
     uint32_t snapshot_trailing; /* entries kept behind one; > 0 */

@@ -24,6 +24,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -420,6 +421,8 @@ static enum exit_status config_use(const struct verb *verb, struct invocation *i
         (void)fprintf(stderr, "payledgerd: %s\n", error);
         return EXIT_CONFIG;
     }
+    const char *stable_leader = getenv("PAYLEDGER_TEST_STABLE_LEADER");
+    config->stable_leader = stable_leader != NULL && strcmp(stable_leader, "1") == 0;
     log_set_level(config->log);
     log_set_format(config->log_format);
     if (survivor_needs_import(config, verb->run == check, args_has(&invocation->args, "--full"))) {

@@ -149,6 +149,44 @@ static void widen_contact(struct consensus *consensus, raft_time now)
     raft->election_timer_start = failover->contact_from;
 }
 
+bool failover_keeps_leader(const struct consensus *consensus)
+{
+    const struct guard *guard = &consensus->guard;
+    return consensus->failover.stable_leader && !consensus->failover.gone &&
+           consensus->raft->state == RAFT_FOLLOWER && guard->heard_leader != 0 &&
+           guard->heard_term == consensus_term(consensus) &&
+           consensus_link_up(consensus, consensus_number(guard->heard_leader));
+}
+
+static bool quorum_is_linked(const struct consensus *consensus)
+{
+    const struct raft *raft = consensus->raft;
+    unsigned voters = 0;
+    unsigned linked = 0;
+    for (unsigned i = 0; i < raft->configuration.n; i++) {
+        const struct raft_server *server = &raft->configuration.servers[i];
+        if (server->role == RAFT_VOTER) {
+            voters++;
+            linked += server->id == raft->id ||
+                      consensus_link_up(consensus, consensus_number(server->id));
+        }
+    }
+    return linked > voters / 2;
+}
+
+/* With `stable_leader`, the election timer does not expire between connected nodes. */
+static void hold_timer(struct consensus *consensus, raft_time now)
+{
+    struct raft *raft = consensus->raft;
+    if (failover_keeps_leader(consensus)) {
+        raft->election_timer_start = now;
+    } else if (raft->state == RAFT_LEADER && quorum_is_linked(consensus) &&
+               now >= raft->election_timer_start + raft->election_timeout) {
+        /* No later than needed, for the reason given at widen_contact. */
+        raft->election_timer_start = now - raft->election_timeout + raft->heartbeat_timeout;
+    }
+}
+
 void failover_tick(struct raft_io *io)
 {
     struct consensus *consensus = consensus_of(io);
@@ -159,6 +197,9 @@ void failover_tick(struct raft_io *io)
     } else if (consensus->started && !consensus->closing) {
         greet_followers(consensus, now);
         stand_if_due(consensus, now);
+    }
+    if (consensus->failover.stable_leader) {
+        hold_timer(consensus, now);
     }
     if (!sole_voter_waits(consensus)) {
         consensus->failover.tick(io);

@@ -11,6 +11,7 @@ struct consensus;
 
 struct failover {
     raft_io_tick_cb tick; /* libraft's */
+    bool stable_leader;   /* see struct consensus_options */
 
     /* On a leader: followers that were heard since `contact_from` count as reachable. */
     raft_term contact_term;
@@ -31,5 +32,8 @@ void failover_hear(struct consensus *consensus, struct raft_message *message);
 
 /* The leader is known to be gone, and its heartbeats have stopped. */
 bool failover_is_leaderless(const struct consensus *consensus);
+
+/* With `stable_leader`: this follower keeps its leader, even if the leader is silent. */
+bool failover_keeps_leader(const struct consensus *consensus);
 
 #endif

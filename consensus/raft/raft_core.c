@@ -52,8 +52,10 @@ uint32_t consensus_leader(const struct consensus *consensus)
         guard->heard_leader == id && guard->heard_term == raft_current_term(consensus->raft);
     /* libraft forgets a silent leader only by standing for election, which a non-voter never does.
      */
-    const bool is_silent = consensus->io.time(consensus->raft->io) - guard->heard_at >
-                           (raft_time)RAFT_LEADER_SILENT_TIMEOUTS * consensus->election_timeout_ms;
+    const bool is_silent =
+        consensus->io.time(consensus->raft->io) - guard->heard_at >
+            (raft_time)RAFT_LEADER_SILENT_TIMEOUTS * consensus->election_timeout_ms &&
+        !failover_keeps_leader(consensus);
     return heard && (!is_silent || MUTANT("silent-leader-kept")) ? consensus_number(id) : 0;
 }
 
@@ -364,6 +366,7 @@ void consensus_init_core(struct consensus *consensus, const struct consensus_opt
     consensus->callbacks = options->callbacks;
     consensus->data = options->data;
     consensus->election_timeout_ms = options->election_timeout_ms;
+    consensus->failover.stable_leader = options->stable_leader;
     consensus->announces_commits = options->announces_commits;
     list_init(&consensus->proposals_free);
     for (uint32_t i = 0; i < RAFT_PROPOSALS_MAX; i++) {

@@ -359,6 +359,8 @@ void handover_look(struct node *node, uint64_t now_ns)
 {
     if (node->stop == STOP_NO) {
         storage_look(node, now_ns);
+    }
+    if (node->stop == STOP_NO && !node->config->stable_leader) {
         slow_look(node, now_ns);
         stuck_look(node, now_ns);
     }

@@ -70,6 +70,9 @@ struct config {
     uint64_t copy_hold_bytes; /* log that is kept while a peer fetches the state */
 
     struct dev *dev; /* set by payledgerd dev (node/dev.h); no file can set it */
+    /* For tests on a crowded machine: a slow or briefly silent leader is not replaced. Set by
+     * PAYLEDGER_TEST_STABLE_LEADER=1; no file can set it. */
+    bool stable_leader;
 };
 
 enum { CONFIG_ERROR_BYTES = 512 };
