@@ -7,7 +7,7 @@ import time
 
 from client import (CONNECT_ERRORS, Client, Lost, Payer, Refused, RpcError, leg, legs_payment,
                     payment)
-from cluster import slow
+from cluster import patient
 
 _numbers = itertools.count(1)
 
@@ -151,7 +151,7 @@ class Stream:
     async def flowing(self, count, seconds=20):
         """Waits for so many further acknowledgements."""
         wanted = len(self.done) + count
-        deadline = time.monotonic() + slow(seconds)
+        deadline = time.monotonic() + patient(seconds)
         while len(self.done) < wanted:
             assert time.monotonic() < deadline, \
                 f"{len(self.done)} payments acknowledged, waited for {wanted}"
@@ -159,7 +159,7 @@ class Stream:
 
     async def term_above(self, term, seconds=20):
         """Waits for a payment made in a later term; returns when it was acknowledged."""
-        deadline = time.monotonic() + slow(seconds)
+        deadline = time.monotonic() + patient(seconds)
         while self.newest_term <= term:
             assert time.monotonic() < deadline, f"no payment in a term above {term}"
             await asyncio.sleep(0.002)
@@ -253,7 +253,7 @@ class Pulse:
 
     async def __aexit__(self, *_):
         # What was over at once shall not go unseen.
-        for _ in range(int(slow(100))):
+        for _ in range(int(patient(100))):
             if len(self.latencies) >= self.COUNT_MIN:
                 break
             await asyncio.sleep(0.1)
@@ -286,4 +286,4 @@ class Pulse:
         count = len(self.latencies)
         assert count >= self.COUNT_MIN, f"only {count} payments went through"
         slowest = max(took for _, took in self.latencies)
-        assert slowest <= slow(seconds_max), f"another client waited {slowest:.2f} s"
+        assert slowest <= seconds_max, f"another client waited {slowest:.2f} s"

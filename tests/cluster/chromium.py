@@ -21,7 +21,7 @@ class Browser:
 
     def __init__(self, program):
         self.program = program
-        self.dir = tempfile.mkdtemp(prefix="payledger-browser-", dir="/tmp")
+        self.dir = tempfile.mkdtemp(prefix="payledger-browser-")
         self.process = None
         self.socket = None
         self.next = 0
@@ -33,7 +33,8 @@ class Browser:
              "--disable-dev-shm-usage", "--remote-debugging-port=0", f"--user-data-dir={self.dir}",
              "about:blank"],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-            start_new_session=True)
+            # A relative path keeps the name of Chromium's socket below the limit of 108 bytes.
+            cwd=self.dir, env={**os.environ, "TMPDIR": "."}, start_new_session=True)
 
         async def listening():
             with open(os.path.join(self.dir, "DevToolsActivePort"), encoding="ascii") as file:

@@ -9,7 +9,7 @@ import uuid
 import websockets
 import websockets.exceptions
 
-from cluster import slow
+from cluster import PATIENCE, patient, slow
 
 MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 CONNECT_ERRORS = (OSError, asyncio.TimeoutError, websockets.exceptions.WebSocketException)
@@ -57,7 +57,7 @@ class Client:
             return websockets.connect(
                 url, ssl=ssl, subprotocols=list(subprotocols) or None, compression=None,
                 max_size=MESSAGE_BYTES_MAX, max_queue=4096, ping_interval=None, close_timeout=2,
-                open_timeout=slow(timeout_s), **options)
+                open_timeout=patient(timeout_s), **options)
         return cls(await connect(), connect)
 
     def _sent_away(self):
@@ -125,7 +125,7 @@ class Client:
     async def reply(self, method, params=None, timeout_s=10):
         """The whole reply object, be it a result or an error."""
         future = await self.send(method, params)
-        return await asyncio.wait_for(future, slow(timeout_s))
+        return await asyncio.wait_for(future, patient(timeout_s))
 
     async def call(self, method, params=None, timeout_s=10):
         """The result; an error reply raises RpcError."""
@@ -138,7 +138,7 @@ class Client:
         """As call, but what was not executed, or may not have been, goes out again as it is: right
         after a node began to lead, or ended, that says nothing about the request."""
         loop = asyncio.get_running_loop()
-        deadline = loop.time() + slow(seconds)
+        deadline = loop.time() + patient(seconds)
         while True:
             try:
                 return await self.call(method, params, seconds)
@@ -166,7 +166,7 @@ class Client:
         return await self.stray(before, timeout_s)
 
     async def stray(self, before, timeout_s=5):
-        for _ in range(int(slow(timeout_s) * 100)):
+        for _ in range(int(patient(timeout_s) * 100)):
             if len(self.strays) > before:
                 return self.strays[before]
             if self.reader.done():
@@ -239,7 +239,7 @@ class Payer:
                 await self.leave(self.client)
                 number = self.numbers[self.at % len(self.numbers)]
                 self.client = await Client.open(self.cluster.url(number),
-                                                self.cluster.ssl_context(), timeout_s=2)
+                                                self.cluster.ssl_context(), timeout_s=2 / PATIENCE)
             return self.client
 
     async def leave(self, client):
@@ -260,7 +260,8 @@ class Payer:
         client = None
         try:
             client = await self.connected()
-            return await client.reply(method, params, self.timeout_s)
+            # A payer's timeouts make it try the next node, so they are not limits for hangs.
+            return await client.reply(method, params, self.timeout_s / PATIENCE)
         except (Lost, *CONNECT_ERRORS):
             self.lost += 1
             if client is None or client is self.client:
@@ -272,7 +273,7 @@ class Payer:
     async def settle(self, method, params, seconds=60):
         """The result. Raises Refused for a definite refusal."""
         loop = asyncio.get_running_loop()
-        deadline = loop.time() + slow(seconds)
+        deadline = loop.time() + patient(seconds)
         pause_s = 0.02
         while loop.time() < deadline:
             reply = await self.attempt(method, params)
@@ -290,7 +291,7 @@ class Payer:
             self.retries += 1
             await asyncio.sleep(pause_s)
             pause_s = min(2 * pause_s, 0.25)
-        raise AssertionError(f"no definite answer in {slow(seconds):.0f} s: {method} {params}")
+        raise AssertionError(f"no definite answer in {patient(seconds):.0f} s: {method} {params}")
 
     async def pay(self, params, seconds=60):
         return await self.settle("payment.create", params, seconds)

@@ -1,4 +1,4 @@
-"""A cluster of real payledgerd processes on loopback, in a directory of its own under /tmp.
+"""A cluster of real payledgerd processes on loopback, in a directory of its own under TMPDIR.
 
 Nodes run in sessions of their own and die with the test (PDEATHSIG), whatever happens to it; the
 directory goes with them. What a node says is in DIR/nodeN.log.
@@ -22,8 +22,10 @@ from ports import free_ports
 
 # Limits of time are multiplied by this: for sanitizer builds and loaded machines.
 SLOW = float(os.environ.get("PAYLEDGER_TEST_SLOW", "1"))
-# The limits of tests and waits only catch hangs. On a crowded machine, work takes this much longer.
+# The limits of tests, waits and sockets only catch hangs, and never test a promised deadline (see
+# Run.deadline). On a crowded machine, work takes this much longer.
 PATIENCE = 3
+STABLE_LEADER = "PAYLEDGER_TEST_STABLE_LEADER"
 LOG_TAIL_LINES = 30
 
 # After a test, a larger ledger is checked but not rebuilt, which would take too long.
@@ -46,6 +48,11 @@ def patient(seconds):
     return slow(seconds) * PATIENCE
 
 
+def inherited():
+    """The variables that a program needs even in an otherwise empty environment."""
+    return {name: os.environ[name] for name in ("TMPDIR", STABLE_LEADER) if name in os.environ}
+
+
 def stop_everything():
     for cluster in list(_clusters):
         cluster.close()
@@ -54,9 +61,11 @@ def stop_everything():
 atexit.register(stop_everything)
 
 
-async def wait_until(what, seconds, probe, pause_s=0.05):
-    """Calls probe() (a coroutine function) until it gives something true; returns that."""
-    deadline = time.monotonic() + patient(seconds)
+async def wait_until(what, seconds, probe, pause_s=None):
+    """Calls probe() (a coroutine function) until it gives something true; returns that.
+    Without pause_s, a long wait polls less often, to save CPU time."""
+    begin = time.monotonic()
+    deadline = begin + patient(seconds)
     last = None
     while time.monotonic() < deadline:
         try:
@@ -65,7 +74,8 @@ async def wait_until(what, seconds, probe, pause_s=0.05):
                 return value
         except (OSError, http.client.HTTPException, AssertionError, ValueError) as error:
             last = error
-        await asyncio.sleep(pause_s)
+        growing_s = min(max(0.05, (time.monotonic() - begin) / 20), 0.2)
+        await asyncio.sleep(growing_s if pause_s is None else pause_s)
     raise AssertionError(f"waited {patient(seconds):.1f} s for {what}" +
                          (f"; last: {type(last).__name__}: {last}" if last else ""))
 
@@ -90,10 +100,14 @@ class Node:
 
 class Cluster:
     """Options: nodes, tls (clients speak TLS too), raft and top: further "key = value" lines of
-    those sections of cluster.conf, node_lines: {number: lines in the node's section}."""
+    those sections of cluster.conf, node_lines: {number: lines in the node's section}.
+
+    With stable_leader, a leader is replaced only if it ends, resigns or loses its connections, not
+    because it is slow or briefly paused. Releases up to 0.5.0 ignore this option."""
 
     def __init__(self, build, nodes=3, tls=False, raft="", top="", node_lines=None, name="test",
-                 base="/tmp", map_mb=2048):
+                 base=None, map_mb=2048, stable_leader=False):
+        self.stable_leader = stable_leader
         self.build = build
         self.map_mb = map_mb
         self.tls = tls
@@ -161,10 +175,10 @@ class Cluster:
 
     def program(self, name, *arguments, check=False, timeout_s=30, env=None, stdin=None):
         # A key of who runs the tests is none of theirs.
-        inherited = {key: value for key, value in os.environ.items() if key != "PAYLEDGER_KEY"}
+        outer = {key: value for key, value in os.environ.items() if key != "PAYLEDGER_KEY"}
         done = subprocess.run([os.path.join(self.build, name), *arguments], capture_output=True,
                               text=True, timeout=patient(timeout_s), cwd=self.dir, input=stdin,
-                              env={**inherited, "HOME": self.dir, **(env or {})}, check=False,
+                              env={**outer, "HOME": self.dir, **(env or {})}, check=False,
                               start_new_session=True)  # a CPU share of its own, as under cron
         if check and done.returncode != 0:
             raise AssertionError(f"{name} {' '.join(arguments)}: status {done.returncode}\n"
@@ -188,6 +202,7 @@ class Cluster:
     def start(self, *numbers, prefix=(), env=None, config=None, build=None):
         """Starts nodes (all that do not run). prefix: a command that execs what follows it; build:
         the folder of another release."""
+        env = {STABLE_LEADER: str(int(self.stable_leader)), **(env or {})}
         for number in numbers or self.nodes:
             node = self.nodes[number]
             if node.alive():
@@ -198,12 +213,12 @@ class Cluster:
                 words = [*prefix, os.path.join(build or self.build, "payledgerd"), "start",
                          "--config", config or self.config, "--node", str(number)]
                 if self.surroundings is not None:
-                    node.process = self.surroundings.launch(node, words, env or {})
+                    node.process = self.surroundings.launch(node, words, env)
                 else:
                     node.process = subprocess.Popen(
                         ["setpriv", "--pdeathsig", "KILL", *words], stdin=subprocess.DEVNULL,
                         stdout=log, stderr=subprocess.STDOUT, cwd=self.dir, start_new_session=True,
-                        env={**os.environ, **(env or {})})
+                        env={**os.environ, **env})
             node.expected_end = False
             node.paused = False
 
@@ -344,14 +359,14 @@ class Cluster:
             self._ssl = ssl.create_default_context(cafile=os.path.join(self.pki, "ca.pem"))
         return self._ssl
 
-    def connection(self, number, timeout_s=3):
+    def connection(self, number, timeout_s=8):
         port = self.nodes[number].client_port
         if self.tls:
-            return http.client.HTTPSConnection("127.0.0.1", port, timeout=slow(timeout_s),
+            return http.client.HTTPSConnection("127.0.0.1", port, timeout=patient(timeout_s),
                                                context=self.ssl_context())
-        return http.client.HTTPConnection("127.0.0.1", port, timeout=slow(timeout_s))
+        return http.client.HTTPConnection("127.0.0.1", port, timeout=patient(timeout_s))
 
-    def http(self, number, verb, path, body=None, headers=None, timeout_s=3):
+    def http(self, number, verb, path, body=None, headers=None, timeout_s=8):
         """One HTTP request; returns (status, headers, body bytes). Blocks."""
         connection = self.connection(number, timeout_s)
         headers = dict(headers or {})
@@ -374,7 +389,7 @@ class Cluster:
 
     async def status(self, number):
         """cluster.status of one node."""
-        reply = await asyncio.to_thread(self.post, number, "cluster.status", None, 2)
+        reply = await asyncio.to_thread(self.post, number, "cluster.status", None, 5)
         assert "result" in reply, reply
         return reply["result"]
 

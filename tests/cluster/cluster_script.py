@@ -4,7 +4,7 @@ import os
 import re
 import subprocess
 
-from cluster import free_ports, slow
+from cluster import free_ports, patient
 from harness import TREE
 
 
@@ -21,7 +21,8 @@ class Script:
         done = await asyncio.to_thread(
             subprocess.run, [os.path.join(TREE, "scripts", "cluster"), verb, "--dir", self.dir,
                              "--build", self.run.build, *words, *arguments],
-            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=slow(60), check=False)
+            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=patient(60),
+            check=False)
         assert done.returncode == status, (verb, arguments, done)
         return done
 

@@ -7,7 +7,7 @@ import signal
 import subprocess
 from pathlib import Path
 
-from cluster import slow
+from cluster import STABLE_LEADER, patient
 from harness import Skip, require_program
 
 USER = 10001
@@ -16,7 +16,7 @@ DIES_WITH_TEST = ["setpriv", "--pdeathsig", "KILL"]
 
 
 def execute(command, status=0, **options):
-    done = subprocess.run(command, capture_output=True, text=True, timeout=slow(30), check=False,
+    done = subprocess.run(command, capture_output=True, text=True, timeout=patient(30), check=False,
                           **options)
     assert done.returncode == status, done
     return done.stdout + done.stderr if status else done.stdout
@@ -75,7 +75,8 @@ class Engine(contextlib.ExitStack):
         for source, target, read_only in mounts + container["mounts"]:
             words += ["--dir", os.path.dirname(target), "--ro-bind" if read_only else "--bind",
                       source, target]
-        for name, value in {**ENVIRONMENT, **container["env"]}.items():
+        stable = {STABLE_LEADER: str(int(self.cluster.stable_leader))}
+        for name, value in {**ENVIRONMENT, **stable, **container["env"]}.items():
             words += ["--setenv", name, value]
         return [*words, "--remount-ro", "/", *DIES_WITH_TEST, f"--reuid={USER}", f"--regid={USER}",
                 "--clear-groups", "--no-new-privs", *container["args"]]

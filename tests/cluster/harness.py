@@ -2,12 +2,17 @@
 
 A test is an async function marked with @case in a file test_TOPIC.py. It gets a Run, from which it
 takes clusters and clients; whatever it took is closed after it, also when it failed.
+
+Clusters have a stable leader (see Cluster). A test of elections, pauses, partitions or recovery
+asks for the product's timeouts with @case(real_timeouts=True), and a topic with REAL_TIMEOUTS.
 """
 import argparse
 import asyncio
+import contextlib
 import glob
 import importlib
 import json
+import math
 import os
 import random
 import shutil
@@ -17,8 +22,10 @@ import sys
 import time
 import traceback
 
+import tiers
 from client import Client
-from cluster import Cluster, patient, stop_everything
+from cluster import STABLE_LEADER, Cluster, patient, slow, stop_everything
+from cpu_time import cpu_seconds
 from jobs import ALONE, run_jobs
 from machines import Unavailable
 from sanitizers import is_sanitized, report_directory, take_reports
@@ -26,11 +33,6 @@ from surroundings import SURROUNDINGS
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TREE = os.path.dirname(os.path.dirname(HERE))
-# How long each test takes, as --record measured it. Tests above SLOW_S are left out by --quick.
-SECONDS_FILE = os.path.join(HERE, "seconds.json")
-SLOW_S = 5
-# --long multiplies the time limit of each test by this, as it does the rounds.
-LONG_FACTOR = 10
 SEED = os.environ.get("PAYLEDGER_SEED", "1")
 
 CASES = []
@@ -41,26 +43,36 @@ class Skip(Exception):
 
 
 class Case:
-    def __init__(self, topic, function, limit_s, long_only, is_slow, sanitized):
+    def __init__(self, topic, function, limit_s, long_only, real_timeouts, sanitized):
         self.topic = topic
         self.function = function
         self.limit_s = limit_s
         self.long_only = long_only
         self.sanitized = sanitized
-        self.is_slow = is_slow or topic in ALONE
-        self.seconds = 1
+        self.real_timeouts = real_timeouts
+        self.tier = tiers.DEFAULT_TIER
+        self.cost = tiers.UNRECORDED
 
     @property
     def name(self):
         return f"{self.topic}/{self.function.__name__}"
 
+    def description(self):
+        unrecorded_long = self.limit_s if self.long_only else None
+        return {"name": self.name, "tier": self.tier, "seconds": self.cost["seconds"],
+                "cpu": self.cost["cpu"], "recorded": self.cost is not tiers.UNRECORDED,
+                "alone": self.topic in ALONE, "sanitized": self.sanitized,
+                "long_only": self.long_only, "long_seconds": self.cost.get("long", unrecorded_long)}
 
-def case(limit_s=30, long_only=False, slow=False, sanitized=True):
-    """Marks a test. limit_s: it has failed after patient(limit_s). slow: --quick leaves it out.
-    sanitized=False: a sanitizer build leaves it out; say why in a comment."""
+
+def case(limit_s=30, long_only=False, real_timeouts=None, sanitized=True):
+    """Marks a test. limit_s: it hangs if it runs for patient(limit_s). real_timeouts: overrides the
+    topic's REAL_TIMEOUTS. sanitized=False: a sanitizer build omits it; say why in a comment."""
     def mark(function):
         topic = function.__module__.removeprefix("test_")
-        CASES.append(Case(topic, function, limit_s, long_only, slow, sanitized))
+        default = function.__globals__.get("REAL_TIMEOUTS", False)
+        CASES.append(Case(topic, function, limit_s, long_only,
+                          default if real_timeouts is None else real_timeouts, sanitized))
         return function
     return mark
 
@@ -90,10 +102,12 @@ class Shared:
 class Run:
     """What a test may ask for."""
 
-    def __init__(self, options, shared):
+    def __init__(self, options, shared, stable_leader):
         self.build = options.build
         self.is_sanitized = is_sanitized(options.build)
-        self.long = options.long
+        self.stable_leader = stable_leader
+        self._long = options.long
+        self.form = None  # "short" or "long", once the test has shown that it has both
         self.nodes = options.nodes
         self.surroundings = SURROUNDINGS.get(options.under)
         self.notes = []
@@ -107,7 +121,20 @@ class Run:
         self.notes.append(text)
 
     def rounds(self, short, long):
-        return long if self.long else short
+        self.form = "long" if self._long else "short"
+        return long if self._long else short
+
+    def deadline(self, seconds):
+        """An upper bound on wall time. A crowded machine can miss any, so only --long has one."""
+        return self.rounds(math.inf, slow(seconds))
+
+    @contextlib.contextmanager
+    def within(self, seconds):
+        """The block must meet this deadline."""
+        begin = time.monotonic()
+        yield
+        took = time.monotonic() - begin
+        assert took <= self.deadline(seconds), f"took {took:.1f} s; the deadline is {seconds} s"
 
     def binary(self, name):
         return os.path.join(self.build, name)
@@ -115,6 +142,7 @@ class Run:
     def cluster(self, **options):
         """A cluster of this test's own, not yet started."""
         options.setdefault("nodes", self.nodes)
+        options.setdefault("stable_leader", self.stable_leader)
         cluster = Cluster(self.build, **options)
         self.clusters.append(cluster)
         self.used.append(cluster)
@@ -131,6 +159,7 @@ class Run:
 
     async def common(self, **options):
         """A running cluster shared with the topic's other tests: to be left as it was found."""
+        options.setdefault("stable_leader", self.stable_leader)
         key = repr(sorted(options.items()))
         cluster = self.shared.clusters.get(key)
         if cluster is None:
@@ -199,6 +228,7 @@ def judge(case_, run):
     def alarm(_number, _frame):
         raise TimeoutError(f"blocked for more than {limit_s:.0f} s")
 
+    os.environ[STABLE_LEADER] = str(int(run.stable_leader))  # for nodes that scripts start
     random.seed(f"{SEED} {case_.name}")
     begin = time.monotonic()
     signal.signal(signal.SIGALRM, alarm)
@@ -219,8 +249,11 @@ def judge(case_, run):
         signal.alarm(0)
 
 
-def report(case_, verdict, text, run, seconds):
-    print(f"{case_.name:<58} {verdict:<8} {seconds:7.2f} s", flush=True)
+def report(case_, verdict, text, run, seconds, cpu):
+    line = f"{case_.name:<58} {verdict:<8} {seconds:7.2f} s"
+    if verdict == "ok":
+        line += f" {cpu:6.2f} s CPU" + (f" ({run.form})" if run.form else "")
+    print(line, flush=True)
     for note in run.notes:
         print(f"    {note}")
     if verdict == "skipped":
@@ -240,23 +273,9 @@ def load(names):
         module = os.path.basename(path)[:-3]
         if not topics or module.removeprefix("test_") in topics:
             importlib.import_module(module)
-    with open(SECONDS_FILE, encoding="utf-8") as file:
-        recorded = json.load(file)
-    for one in CASES:
-        one.seconds = recorded.get(one.name, one.seconds)
-        one.is_slow = one.is_slow or one.seconds > SLOW_S
-
-
-def record(report_path):
-    """Updates SECONDS_FILE from the saved report of a run."""
-    seconds = {one.name: one.seconds for one in CASES}
-    with open(report_path, encoding="utf-8") as file:
-        for words in map(str.split, file):
-            if len(words) == 4 and words[0] in seconds and words[1] == "ok":
-                seconds[words[0]] = round(float(words[2]))
-    with open(SECONDS_FILE, "w", encoding="utf-8") as file:
-        json.dump({name: value for name, value in seconds.items() if value > 1}, file, indent=0)
-        file.write("\n")
+    tiers.annotate(CASES)
+    if not topics:
+        tiers.check_names(CASES)
 
 
 def choose(names):
@@ -277,13 +296,17 @@ def parse(arguments):
     parser.add_argument("--nodes", type=int, default=3, choices=(3, 5))
     parser.add_argument("--jobs", type=int, default=1, choices=range(1, 9), metavar="N",
                         help="topics that run at the same time")
-    parser.add_argument("--long", action="store_true", help="more rounds, and the long tests")
-    parser.add_argument("--quick", action="store_true", help="leave out the slow tests")
+    parser.add_argument("--long", action="store_true", help="add rounds, deadlines and long tests")
+    parser.add_argument("--tier", choices=tiers.TIERS, help="run only the tests of this tier")
+    parser.add_argument("--quick", action="store_const", dest="tier", const="quick",
+                        help="the same as --tier quick")
     parser.add_argument("--under", choices=SURROUNDINGS,
                         help="start the nodes with the restrictions of the unit or the manifest")
     parser.add_argument("--record", metavar="REPORT",
                         help="update seconds.json from the saved output of a run, and stop")
     parser.add_argument("--list", action="store_true", help="print the names and stop")
+    parser.add_argument("--describe", action="store_true",
+                        help="print each test's tier and cost as JSON, and stop")
     parser.add_argument("names", nargs="*")
     options = parser.parse_args(arguments)
     options.build = os.path.abspath(options.build)
@@ -292,12 +315,13 @@ def parse(arguments):
 
 def run_one(case_, run, ends_topic, reports):
     """Runs and reports one test, and returns its verdict."""
-    begin = time.monotonic()
+    begin, cpu_before = time.monotonic(), cpu_seconds(run.shared.clusters.values())
     verdict, text = judge(case_, run)
     findings = (run.shared.check() if ends_topic else "") + take_reports(reports)
     if findings:
         verdict, text = "FAILED", findings + text
-    report(case_, verdict, text, run, time.monotonic() - begin)
+    cpu = max(0, cpu_seconds(run.shared.clusters.values()) - cpu_before)
+    report(case_, verdict, text, run, time.monotonic() - begin, cpu)
     run.close()
     # The next test shall not suffer from what a failed one left behind.
     if ends_topic or verdict == "FAILED":
@@ -312,7 +336,8 @@ def run_all(chosen, options):
     with report_directory() as reports:
         for case_, following in zip(chosen, [*chosen[1:], None]):
             ends_topic = following is None or following.topic != case_.topic
-            verdict = run_one(case_, Run(options, shared), ends_topic, reports)
+            run = Run(options, shared, not case_.real_timeouts)
+            verdict = run_one(case_, run, ends_topic, reports)
             if verdict == "FAILED":
                 failed.append(case_.name)
             counts[verdict] += 1
@@ -326,12 +351,15 @@ def main(arguments):
     options = parse(arguments)
     load([] if options.record else options.names)
     if options.record:
-        record(options.record)
+        tiers.record(CASES, options.record)
         return 0
-    chosen = [one for one in choose(options.names) if not (options.quick and one.is_slow)]
+    chosen = [one for one in choose(options.names) if options.tier in (None, one.tier)]
+    if options.describe:
+        print(json.dumps([one.description() for one in chosen], indent=1))
+        return 0
     if options.long:
         for one in chosen:
-            one.limit_s *= LONG_FACTOR
+            one.limit_s *= tiers.LONG_FACTOR
     else:
         chosen = [one for one in chosen if not one.long_only or one.name in options.names]
     if options.list:

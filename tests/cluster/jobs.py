@@ -74,7 +74,7 @@ def run_jobs(chosen, options):
     """Runs the tests with options.jobs topics at the same time; those of ALONE come last, one by
     one. Returns the exit status."""
     topics = {}
-    seconds = {case.name: case.seconds for case in chosen}
+    seconds = {case.name: case.cost["seconds"] for case in chosen}
     for case in chosen:
         topics.setdefault(case.topic, []).append(case.name)
     # The longest first, so that none is left over at the end.

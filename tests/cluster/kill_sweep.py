@@ -21,7 +21,7 @@ import subprocess
 from collections.abc import Awaitable, Callable
 
 from client import payment
-from cluster import Cluster, slow, wait_until
+from cluster import Cluster, patient, slow, wait_until
 from harness import Run
 from preload import preloaded
 
@@ -93,7 +93,7 @@ async def run_daemon(cluster: Cluster, arguments: tuple[str, ...], node: int,
             [os.path.join(cluster.build, "payledgerd"), *arguments, "--config", cluster.config,
              "--node", str(node)],
             env={**os.environ, **env}, cwd=cluster.dir, start_new_session=True,
-            capture_output=True, text=True, timeout=slow(WAIT_S), check=False)
+            capture_output=True, text=True, timeout=patient(WAIT_S), check=False)
         assert done.returncode != AGAIN_STATUS, done.stderr
         return done
     return await wait_until(f"payledgerd {arguments[0]}", WAIT_S, attempt, 0.5)
@@ -284,10 +284,12 @@ async def sweep(run: Run, procedure: Procedure) -> None:
         first = Trial(procedure, scene, lanes[0], library)
         async with first.running():
             await first.interrupt(None)
-        points = points_of(first.operations(), procedure, run.long)
+        points = points_of(first.operations(), procedure, run.rounds(False, True))
+        every_point = points_of(first.operations(), procedure, True)
         assert (procedure.reaches, 1) in points, points
         queue = list(points)
         await asyncio.gather(*(work(lane, queue) for lane in lanes))
     assert not failures, f"killed after {[point for point, _ in failures]}: {failures[0][1]}"
     assert (procedure.reaches, 1) not in missed and 4 * len(missed) <= len(points), missed
-    run.note(f"{len(points) - len(missed)} kills, {len(missed)} operations did not recur")
+    run.note(f"{len(points) - len(missed)} kills, {len(missed)} operations did not recur; "
+             f"--long has {len(every_point)} points")

@@ -4,7 +4,7 @@ import subprocess
 import tempfile
 import time
 
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from subprocesses import output
 
 NAMESPACES = ["--mount", "--pid", "--ipc", "--uts", "--cgroup"]
@@ -16,7 +16,7 @@ class Unavailable(Exception):
 
 def retry(action):
     """Returns the first result of the action that is not a failed assertion."""
-    deadline = time.monotonic() + slow(30)
+    deadline = time.monotonic() + patient(30)
     while True:
         try:
             return action()

@@ -21,7 +21,7 @@ import shlex
 import subprocess
 from pathlib import Path
 
-from cluster import slow
+from cluster import inherited, patient
 from harness import TREE
 from schema import call_fault, document_faults, error_fault
 
@@ -91,7 +91,7 @@ class Shell:
         self.dir = directory
         self.addresses = {f"127.0.0.1:{DOCUMENTED_PORT + at}": f"127.0.0.1:{port}"
                           for at, port in enumerate(ports)}
-        self.env = {"HOME": directory, "PATH": path, "LANG": "C.UTF-8",
+        self.env = {"HOME": directory, "PATH": path, "LANG": "C.UTF-8", **inherited(),
                     "PAYLEDGER_NODES": ",".join(self.addresses.values())}
         Path(directory, ".variables").touch()
 
@@ -103,7 +103,7 @@ class Shell:
         done = await asyncio.to_thread(
             subprocess.run, ["bash", "-c", script], cwd=self.dir, env=self.env, text=True,
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-            timeout=slow(60), check=False)
+            timeout=patient(60), check=False)
         output = done.stdout
         for shown, real in self.addresses.items():
             output = output.replace(real, shown)

@@ -4,6 +4,7 @@ import os
 import ssl
 import struct
 
+from cluster import patient
 from raw import Raw
 
 RAFT, LINK, COPY = 1, 2, 3
@@ -33,7 +34,7 @@ async def peer_asks(cluster, sender, target, frame):
                   key=os.path.join(cluster.pki, f"node{sender}.key"))
     raw = await Raw.connect(cluster, port=cluster.nodes[target].peer_port, tls=tls)
     await raw.send(frame)
-    return raw, await asyncio.wait_for(raw.reader.readexactly(64), 5)
+    return raw, await asyncio.wait_for(raw.reader.readexactly(64), patient(5))
 
 
 async def peer_says(cluster, sender, target, kind, data):

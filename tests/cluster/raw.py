@@ -4,7 +4,7 @@ import base64
 import os
 import struct
 
-from cluster import slow
+from cluster import patient, slow
 
 CONTINUATION, TEXT, BINARY, CLOSE, PING, PONG = 0, 1, 2, 8, 9, 10
 
@@ -21,7 +21,7 @@ class Raw:
         reader, writer = await asyncio.wait_for(asyncio.open_connection(
             "127.0.0.1", port or cluster.nodes[node].client_port,
             ssl=tls if tls is not None else (cluster.ssl_context() if port is None else None)),
-            slow(5))
+            patient(5))
         return cls(reader, writer)
 
     @classmethod
@@ -45,12 +45,12 @@ class Raw:
 
     async def send(self, data):
         self.writer.write(data)
-        await asyncio.wait_for(self.writer.drain(), slow(20))
+        await asyncio.wait_for(self.writer.drain(), patient(20))
 
     async def head(self, seconds=5):
         """Reads a response's head: (status, {lower-case name: value}); (None, {}) at the end."""
         try:
-            head = await asyncio.wait_for(self.reader.readuntil(b"\r\n\r\n"), slow(seconds))
+            head = await asyncio.wait_for(self.reader.readuntil(b"\r\n\r\n"), patient(seconds))
         except (asyncio.IncompleteReadError, ConnectionError):
             return None, {}
         lines = head.decode("latin-1").split("\r\n")
@@ -78,14 +78,14 @@ class Raw:
     async def read_frame(self, seconds=5):
         """(opcode, payload); None where the connection ended."""
         try:
-            first, second = await asyncio.wait_for(self.reader.readexactly(2), slow(seconds))
+            first, second = await asyncio.wait_for(self.reader.readexactly(2), patient(seconds))
             size = second & 0x7f
             if size == 126:
                 size = struct.unpack("!H", await self.reader.readexactly(2))[0]
             elif size == 127:
                 size = struct.unpack("!Q", await self.reader.readexactly(8))[0]
             assert not second & 0x80, "a server must not mask"
-            payload = await asyncio.wait_for(self.reader.readexactly(size), slow(seconds))
+            payload = await asyncio.wait_for(self.reader.readexactly(size), patient(seconds))
             return first & 0x0f, payload
         except (asyncio.IncompleteReadError, ConnectionError):
             return None
@@ -99,7 +99,7 @@ class Raw:
             if frame[0] == CLOSE:
                 return struct.unpack("!H", frame[1][:2])[0] if frame[1] else 1005
 
-    async def ended(self, seconds=5):
+    async def ended(self, seconds=15):
         """True once the other side has closed; whatever it still says is dropped."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + slow(seconds)

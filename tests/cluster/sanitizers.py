@@ -23,7 +23,7 @@ def is_sanitized(build: str) -> bool:
 @contextlib.contextmanager
 def report_directory() -> Iterator[pathlib.Path]:
     """Programs that start within this context write their reports to the directory."""
-    with tempfile.TemporaryDirectory(prefix="payledger-sanitizers-", dir="/tmp") as directory:
+    with tempfile.TemporaryDirectory(prefix="payledger-sanitizers-") as directory:
         os.chmod(directory, 0o1777)  # some tests run programs as another user
         options = f"log_path={directory}/report:exitcode={REPORT_STATUS}:print_stacktrace=1"
         with mock.patch.dict(os.environ, {

@@ -13,8 +13,6 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-import yaml
-
 from machines import Machine, Unavailable, retry
 
 TREE = Path(__file__).resolve().parents[2]
@@ -97,6 +95,7 @@ class Pod:
     def __init__(self, cluster):
         if os.geteuid() != 0 or shutil.which("bwrap") is None:
             raise Unavailable("it needs root and bubblewrap")
+        import yaml  # here, because it would slow down the start of every topic
         self.dir = cluster.dir
         stateful, = (one for one in yaml.safe_load_all(MANIFEST.read_text())
                      if one["kind"] == "StatefulSet")

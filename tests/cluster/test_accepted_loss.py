@@ -11,12 +11,14 @@ from raft_files import Ledger
 from state_transfer import Weight
 from waits import proceed, reported_wait
 
+REAL_TIMEOUTS = True
+
 
 def files(backup):
     return {file.name: file.read_bytes() for file in pathlib.Path(backup.dir).glob("0*")}
 
 
-@case(120, slow=True)
+@case(120)
 async def the_loss_is_named_and_the_backup_keeps_its_payments(run):
     ledger = await Ledger.start(run, payments=3)
     cluster, backup = ledger.cluster, Backup(ledger.cluster)

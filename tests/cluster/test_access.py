@@ -11,7 +11,7 @@ import websockets
 from api_keys import KEY_FILE, close, new_user, posted_code
 from book import Book, Stream, check_stream, posted
 from client import CONNECT_ERRORS, Client, payment
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from command_line import pay_tool
 from exit_statuses import REFUSED, USAGE
 from harness import Skip, case, require_program
@@ -85,18 +85,18 @@ async def stock_clients_log_in(run):
                           (["--oauth2-bearer", key], "200"), (["-u", f"app:{key}"], "200"),
                           ([], "401"), (["-u", "app:hunter2"], "401")):
         done = await asyncio.to_thread(subprocess.run, curl + login, capture_output=True, text=True,
-                                       timeout=slow(20), check=True)
+                                       timeout=patient(20), check=True)
         assert done.stdout.endswith(wanted), (login[:1], done.stdout)
     async with websockets.connect(f"ws://app:{key}@127.0.0.1:{port}/v1") as socket:
         await socket.send(body)
-        assert "result" in json.loads(await asyncio.wait_for(socket.recv(), slow(10)))
+        assert "result" in json.loads(await asyncio.wait_for(socket.recv(), patient(10)))
     async with websockets.connect(f"ws://127.0.0.1:{port}/v1") as socket:
         await socket.send(json.dumps({"jsonrpc": "2.0", "id": 0, "method": "session.login",
                                       "params": {"key": key}}))
-        reply = json.loads(await asyncio.wait_for(socket.recv(), slow(10)))
+        reply = json.loads(await asyncio.wait_for(socket.recv(), patient(10)))
         assert reply["result"] == {"user": "app", "role": "read", "key_number": 1}, reply
         await socket.send(body)
-        assert "result" in json.loads(await asyncio.wait_for(socket.recv(), slow(10)))
+        assert "result" in json.loads(await asyncio.wait_for(socket.recv(), patient(10)))
     try:
         import jsonrpclib  # pylint: disable=import-outside-toplevel
     except ImportError as error:
@@ -264,9 +264,8 @@ async def keys_survive_all_nodes(run):
 
 
 @case(60)
-async def alone_a_closed_node_soon_says_nothing(run):
-    """A node that is cut off does not hear that a key was ended: it tells old states only for a
-    while."""
+async def a_node_without_a_quorum_stops_serving_reads(run):
+    """It cannot learn about revoked keys. A unit test checks the promised 10 s."""
     cluster = await run.started()
     close(cluster)
     alone = await cluster.follower()
@@ -278,7 +277,8 @@ async def alone_a_closed_node_soon_says_nothing(run):
     async def silent():
         reply = await client.reply("ledger.info", {"stale": True})
         return "error" in reply and reply["error"]["data"]["code"] == "no_leader"
-    await wait_until("the node to be silent", 20, silent, 0.5)
+    with run.within(15):
+        await wait_until("the node to be silent", 20, silent, 0.5)
     await client.call("cluster.status")
 
 

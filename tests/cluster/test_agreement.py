@@ -11,13 +11,15 @@ import uuid
 from backups import Backup, prepared
 from book import Book, posted
 from client import Lost, RpcError, payment
-from cluster import wait_until
+from cluster import PATIENCE, wait_until
 from harness import case
 from journal_transfer import killed_after
 from lmdb_pages import committed, lose_write
 from raft_files import Ledger, batches, closed_segments, flip
 from releases import FOURTH, release_build
 from waits import proceed, reported_wait
+
+REAL_TIMEOUTS = True
 
 SHORT_LOG = "snapshot_seconds = 1  snapshot_trailing = 1"
 OUTVOTED = "differs from the majority's"
@@ -82,7 +84,7 @@ async def stands(ledger, hold):
     assert all(OUTVOTED not in cluster.log_text(number) for number in (1, 3))
 
 
-@case(120, slow=True)
+@case(120)
 async def a_copy_of_the_faulty_follower_is_no_second_opinion(run):
     ledger, hold = await follower_voids(run)
     await ledger.stop(1)
@@ -92,7 +94,7 @@ async def a_copy_of_the_faulty_follower_is_no_second_opinion(run):
     await stands(ledger, hold)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_copy_of_the_faulty_leader_pays_no_order_twice(run):
     ledger, client = await node_3_left_behind(run, "confirm_results = true")
     cluster = ledger.cluster
@@ -101,7 +103,7 @@ async def a_copy_of_the_faulty_leader_pays_no_order_twice(run):
     await write_lost(ledger, client, 1, "references", orders[1])
     ledger.paid += 2
     with contextlib.suppress(RpcError, Lost, asyncio.TimeoutError):
-        await client.call("payment.create", orders[2], 1)
+        await client.call("payment.create", orders[2], 1 / PATIENCE)
     await ledger.logged(2, "outcome differs")
     await ledger.stop(2)
     cluster.start(3)
@@ -112,7 +114,7 @@ async def a_copy_of_the_faulty_leader_pays_no_order_twice(run):
     assert OUTVOTED not in cluster.log_text(2)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_lagging_node_breaks_the_tie(run):
     ledger, hold = await follower_voids(run)
     cluster = ledger.cluster
@@ -124,7 +126,7 @@ async def a_lagging_node_breaks_the_tie(run):
     await stands(ledger, hold)
 
 
-@case(120, slow=True)
+@case(120)
 async def one_peer_is_enough_for_an_outvoted_node(run):
     ledger, hold = await follower_voids(run)
     cluster = ledger.cluster
@@ -139,7 +141,7 @@ async def one_peer_is_enough_for_an_outvoted_node(run):
     await stands(ledger, hold)
 
 
-@case(120, slow=True)
+@case(120)
 async def one_command_ends_a_tie_without_the_third_node(run):
     ledger, hold = await follower_voids(run)
     await reported_wait(ledger.cluster, 1, "no_agreement", 3)
@@ -147,7 +149,7 @@ async def one_command_ends_a_tie_without_the_third_node(run):
     await stands(ledger, hold)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_ledger_that_no_peer_can_replace_is_rebuilt_from_its_journal(run):
     ledger, client = await node_3_left_behind(run)
     cluster = ledger.cluster
@@ -169,7 +171,7 @@ async def log_repaired(ledger, number):
     await ledger.logged(number, "repaired the log")
 
 
-@case(150, slow=True)
+@case(150)
 async def the_snapshot_of_a_log_repair_is_not_agreed(run):
     ledger, hold = await follower_voids(run, raft="")
     cluster = ledger.cluster
@@ -184,7 +186,7 @@ async def the_snapshot_of_a_log_repair_is_not_agreed(run):
     assert "no quorum confirms its snapshot" not in cluster.log_text(1)
 
 
-@case(120, slow=True)
+@case(120)
 async def the_operator_can_accept_an_unconfirmed_snapshot(run):
     ledger, _ = await node_3_left_behind(run, raft="")
     cluster = ledger.cluster
@@ -202,7 +204,7 @@ async def the_operator_can_accept_an_unconfirmed_snapshot(run):
     await ledger.check()
 
 
-@case(150, slow=True)
+@case(150)
 async def an_agreed_history_corrects_the_backup(run):
     ledger, hold = await follower_voids(run)
     cluster, backup = ledger.cluster, Backup(ledger.cluster)
@@ -223,7 +225,7 @@ async def an_agreed_history_corrects_the_backup(run):
     assert await posted(client, ledger.account) == ledger.paid
 
 
-@case(150, slow=True)
+@case(150)
 async def a_backup_that_pays_an_id_twice_restores_all_before_it(run):
     ledger, client = await node_3_left_behind(run, "confirm_results = true")
     cluster, backup = ledger.cluster, Backup(ledger.cluster)
@@ -233,7 +235,8 @@ async def a_backup_that_pays_an_id_twice_restores_all_before_it(run):
     await write_lost(ledger, client, 1, "payment_ids", twice)
     agreed = await cluster.wait_equal()
     with contextlib.suppress(RpcError, Lost, asyncio.TimeoutError):
-        await client.call("payment.batch", {"mode": "independent", "items": [beside, twice]}, 1)
+        await client.call("payment.batch", {"mode": "independent", "items": [beside, twice]},
+                          1 / PATIENCE)
     await ledger.logged(2, "outcome differs")
     await ledger.stop(1, 2)
     assert backup.add(1, check=False).returncode == 75
@@ -276,11 +279,11 @@ async def upgraded_node_serves_its_old_snapshot(run, was_rolled_back):
     await ledger.check()
 
 
-@case(120, slow=True)
+@case(120)
 async def a_snapshot_from_before_the_upgrade_is_served(run):
     await upgraded_node_serves_its_old_snapshot(run, was_rolled_back=False)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_snapshot_from_a_rollback_is_served(run):
     await upgraded_node_serves_its_old_snapshot(run, was_rolled_back=True)

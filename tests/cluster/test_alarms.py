@@ -15,6 +15,8 @@ from cluster import wait_until
 from harness import TREE, Skip, case, require_program
 from preload import preloaded
 
+REAL_TIMEOUTS = True
+
 FOLDER = os.path.join(TREE, "monitoring")
 RULES = os.path.join(FOLDER, "alerts.yml")
 CURRENCY_CODES_TAG = 3

@@ -7,7 +7,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from harness import TREE, Skip, case
 from subprocesses import output
 
@@ -101,7 +101,7 @@ async def pays_and_repairs_itself(root):
     # A node on a copied directory executes /proc/self/exe in its own place when it rejoins, and
     # as a child to check a transferred ledger.
     nodes[2].terminate()
-    assert nodes[2].wait(slow(20)) == 0
+    assert nodes[2].wait(patient(20)) == 0
     data = root.path / "data/node2"
     output("cp", "-a", data.rename(root.path / "old"), data)
     (data / "damaged").touch()
@@ -115,7 +115,7 @@ async def pays_and_repairs_itself(root):
     assert Path(f"/proc/{node.pid}/comm").read_text() == "payledgerd\n"
 
 
-@case(120, slow=True, sanitized=False)  # such a build links libraft dynamically
+@case(120, sanitized=False)  # such a build links libraft dynamically
 async def three_nodes_pay_in_an_empty_root_directory(run):
     if os.uname().machine != "x86_64" or subprocess.run(
             ["unshare", "--mount", "--net", "true"], capture_output=True, check=False).returncode:

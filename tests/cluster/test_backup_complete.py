@@ -11,7 +11,7 @@ import subprocess
 from backups import Backup, prepared, where
 from book import Book, posted
 from client import payment
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from exit_statuses import AGAIN_STATUS, DATA_STATUS
 from harness import Skip, case, require_program
 
@@ -43,7 +43,7 @@ def command(cluster, to, number=1):
 
 def execute(cluster, arguments):
     return subprocess.run(arguments, capture_output=True, text=True, cwd=cluster.dir,
-                          timeout=slow(30), check=False)
+                          timeout=patient(30), check=False)
 
 
 async def require_keys(run, cluster):
@@ -122,7 +122,7 @@ async def a_backup_needs_only_the_data_directory(run):
     cluster.write_config()  # the final check needs the original paths
 
 
-@case(90, slow=True)
+@case(90)
 async def a_node_without_a_quorum_vouches_for_nothing(run):
     for closed in (False, True):
         cluster = await run.started()
@@ -203,7 +203,7 @@ done
 """
 
 
-@case(90, slow=True)
+@case(90)
 async def two_hosts_share_a_directory(run):
     """Each FUSE mount has locks of its own, as a host has where the file system shares none."""
     require_root()

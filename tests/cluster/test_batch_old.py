@@ -114,7 +114,7 @@ async def a_user_with_a_rate_gets_through_the_lookups(run):
     assert json.loads(done.stdout)["posted"] == 607
 
 
-@case(60, slow=True)
+@case(60)
 async def what_the_second_release_paid_is_not_paid_again_in_any_form(run):
     program = os.path.join(release_build(SECOND), "payledger")
     batch = Batch(await run.common(nodes=1)).setup()

@@ -261,7 +261,7 @@ async def the_console_keeps_the_view_of_the_books(run):
         await show.go("#finance?period=2024-13", "must look like")
 
 
-@case(120, slow=True)
+@case(120)
 async def the_new_fields_wait_for_level_4_beside_an_older_release(run):
     cluster = run.cluster(nodes=3)
     cluster.build = release_build(FOURTH)

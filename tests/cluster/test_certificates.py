@@ -11,7 +11,7 @@ import uuid
 
 from book import Book, check_cluster
 from client import payment
-from cluster import wait_until
+from cluster import patient, wait_until
 from harness import case
 from peer_port import LINK, RAFT, context, peer_says
 from raw import Raw
@@ -27,7 +27,7 @@ async def refused(cluster, tls, seconds=5):
         return True
     try:
         # TLS 1.3: the client's handshake ends before the server has judged its certificate.
-        data = await asyncio.wait_for(raw.reader.read(1), seconds)
+        data = await asyncio.wait_for(raw.reader.read(1), patient(seconds))
         return data == b""
     except (ssl.SSLError, ConnectionError):
         return True

@@ -7,7 +7,6 @@ import time
 import uuid
 
 from book import fresh_currency
-from cluster import slow
 from command_line import pay_tool
 from exit_statuses import REFUSED, UNKNOWN, UNREACHABLE, USAGE
 from harness import case
@@ -210,7 +209,7 @@ async def nobody_there_is_said_and_given_up(run):
     cluster = run.cluster()  # never started
     begin = time.monotonic()
     done = pay_tool(cluster, "account", "get", "alice", status=UNREACHABLE)
-    assert time.monotonic() - begin < slow(6), time.monotonic() - begin
+    assert time.monotonic() - begin < run.deadline(6), time.monotonic() - begin
     notice, end, tried = done.stderr.splitlines()
     assert "no response yet" in notice and "unreachable" in end, done.stderr
     for node in cluster.nodes.values():

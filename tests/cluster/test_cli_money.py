@@ -59,7 +59,7 @@ async def refused_is_1(run):
     cli.run("call", "payment.get", json.dumps({"id": new_id()}), status=REFUSED)
 
 
-@case(60)
+@case(60, real_timeouts=True)
 async def unknown_is_3_until_it_is_resolved(run):
     cluster = await run.started(top="request_timeout_ms = 1000")
     leader = await cluster.any_leader()

@@ -9,6 +9,8 @@ from cluster import wait_until
 from fake_clock import DAY_S, clocks
 from harness import case
 
+REAL_TIMEOUTS = True
+
 
 def utc(seconds):
     return datetime.fromtimestamp(seconds, timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -62,7 +62,7 @@ async def a_statement_equals_that_of_the_command_line(run):
         await show.until(f"location.hash === '#accounts?prefix=sh' && {ROWS} === 1")
 
 
-@case(120, slow=True)
+@case(120)
 async def the_live_list_is_pushed_bounded_and_resumes(run):
     cluster = await run.started(nodes=3)
     leader, followed = await cluster.wait_leader(), await cluster.follower()
@@ -103,7 +103,7 @@ async def the_live_list_is_pushed_bounded_and_resumes(run):
         assert re.findall(r"missed (\d)", text) == ["2", "1", "0"], text
 
 
-@case(120, slow=True)
+@case(120)
 async def each_key_is_shown_what_it_may_see(run):
     cluster, ann, carol = await town(run)
     await ann.call("payment.create", payment("bank", "shop", 777, id=uid(2), reference="secret"))

@@ -10,6 +10,8 @@ from cluster import slow, wait_until
 from harness import case, require_program
 from preload import preloaded
 
+REAL_TIMEOUTS = True
+
 # Every call that takes a path, and those that flush, allocate or list by descriptor.
 DISK_CALLS = ("%file,fsync,fdatasync,sync_file_range,syncfs,sync,msync,fallocate,ftruncate,fstatfs,"
               "getdents64,pread64,pwrite64,preadv,pwritev,flock,io_destroy,nanosleep,"

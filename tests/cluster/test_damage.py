@@ -15,6 +15,8 @@ from node_logs import logged
 from raft_files import newest_snapshot, raft_dir
 from state_transfer import SMALL_LOG, Weight
 
+REAL_TIMEOUTS = True
+
 DATA_STATUS = 65
 MENDED = "the transferred ledger is intact"
 PAGE_BYTES = os.sysconf("SC_PAGESIZE")

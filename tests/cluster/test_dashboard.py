@@ -54,7 +54,7 @@ async def a_figure_with_a_legend_shows_its_name(_run):
     assert all(panel["options"]["textMode"] == "value_and_name" for panel in named)
 
 
-@case(90, slow=True)
+@case(90)
 async def every_query_has_data(run):
     program = require_program("prometheus", "prometheus")
     cluster = await run.started(nodes=3)

@@ -7,6 +7,8 @@ from client import payment
 from harness import case
 from raft_files import DISK_STATUS, Ledger, open_segment
 
+REAL_TIMEOUTS = True
+
 GONE = "was deleted, moved or replaced while the node ran"
 
 
@@ -20,14 +22,15 @@ async def followers_without_files_acknowledge_nothing(run):
     for path in pathlib.Path(cluster.data_dir(two), "raft").glob("open-*"):
         path.unlink()
     for number in (one, two):
-        assert await cluster.wait_exit(number, 5) == DISK_STATUS
+        with run.within(5):
+            assert await cluster.wait_exit(number, 5) == DISK_STATUS
         assert GONE in cluster.log_text(number)
     reply = cluster.post(leader, "payment.create", payment(ledger.book.bank, ledger.account, 1), 30)
     assert "error" in reply, reply
     cluster.declare_damage(two, "the log lost its tail")
 
 
-@case(120, slow=True)
+@case(120)
 async def each_file_is_watched_and_can_be_put_back(run):
     ledger = await Ledger.start(run, 1, nodes=1)
     cluster = ledger.cluster
@@ -42,7 +45,8 @@ async def each_file_is_watched_and_can_be_put_back(run):
         path.rename(aside)
         if is_replaced:
             copy.rename(path)
-        assert await cluster.wait_exit(1, 5) == DISK_STATUS, name
+        with run.within(5):
+            assert await cluster.wait_exit(1, 5) == DISK_STATUS, name
         assert GONE in cluster.log_text(1).splitlines()[-1], name
         if path.is_dir():
             shutil.rmtree(path)

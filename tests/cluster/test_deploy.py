@@ -69,7 +69,7 @@ class Compose(Engine):
         return self.exec(number, self.container(f"node{number}"), *args)
 
 
-@case(120, slow=True)
+@case(120)
 async def compose_pays_and_replaces_a_volume(run):
     with Compose(run) as compose:
         always = [name for name, one in compose.services.items() if "profiles" not in one]
@@ -215,7 +215,7 @@ class Kubernetes(Engine):
         await wait_until(f"the {kind} of {numbers}", 40, look, 0.3)
 
 
-@case(180, slow=True)
+@case(180)
 async def kubernetes_pays_moves_and_replaces_a_volume(run):
     with Kubernetes(run) as kube:
         kube.run(kube.pod(1), DATA_STATUS)

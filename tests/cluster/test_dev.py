@@ -20,7 +20,7 @@ import urllib.request
 from backups import Backup
 from book import Book
 from client import Client, payment
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from harness import case
 
 KEY = "plk1_" + "A" * 43
@@ -59,7 +59,7 @@ class Dev:
 
 def tool(run, address, *arguments):
     return subprocess.run([run.binary("payledger"), *arguments], capture_output=True, text=True,
-                          env={"PAYLEDGER_NODES": address}, timeout=slow(20))
+                          env={"PAYLEDGER_NODES": address}, timeout=patient(20))
 
 
 @contextlib.asynccontextmanager

@@ -10,10 +10,12 @@ import subprocess
 from backups import Backup, prepared
 from book import Book, check_cluster
 from client import RpcError, payment
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from harness import Skip, case, require_program
 from preload import preloaded
 from releases import SECOND, unpacked
+
+REAL_TIMEOUTS = True
 
 DISK_STATUS = 74
 DISK_MIB = 420  # above the reserve of 256 MiB, below which a leader refuses payments
@@ -198,7 +200,7 @@ async def write_error(run, kind, leads):
         file.write(kind)
     # Something to write; if the node leads, its fate may well be unknown.
     begin = asyncio.get_running_loop().time()
-    while cluster.nodes[victim].alive() and asyncio.get_running_loop().time() < begin + slow(15):
+    while cluster.nodes[victim].alive() and asyncio.get_running_loop().time() < begin + patient(15):
         await client.reply("payment.create", payment(book.bank, account, 1), 20)
         await asyncio.sleep(0.05)
     await check_ended(cluster, victim, 15)
@@ -341,7 +343,7 @@ async def a_restore_onto_a_full_disk_names_the_cause_and_the_path(run):
     new = prepared(run, nodes=1)
     for size in ("200k", "600k"):
         done = subprocess.run(own_disk(new, 1, size, f"restore --from {backup.dir}"), cwd=new.dir,
-                              capture_output=True, text=True, timeout=slow(30), check=False)
+                              capture_output=True, text=True, timeout=patient(30), check=False)
         assert done.returncode == DISK_STATUS, done
         assert f"{new.data_dir(1)}/ledger: cannot write the ledger: the disk is full" in done.stderr
 
@@ -357,5 +359,5 @@ async def a_rebuild_on_a_full_disk_names_the_cause(run):
                   "fallocate -l $(($(stat -f -c '%a * %S' .) - 70000)) balloon && "
                   f"{command % verb}")
         done = subprocess.run([*own_disk(cluster, 1, "200m"), "sh", "-c", script],
-                              capture_output=True, text=True, timeout=slow(30), check=False)
+                              capture_output=True, text=True, timeout=patient(30), check=False)
         assert done.returncode == DISK_STATUS and "Free some space" in done.stderr, done

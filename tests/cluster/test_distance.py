@@ -12,6 +12,8 @@ from membership import add_nodes, ends_well, join, taken_in
 from proxy import DistantProxy
 from releases import daemon
 
+REAL_TIMEOUTS = True
+
 TRIP_S = 0.3
 FAR = "heartbeat_ms = 50  election_timeout_ms = 2000"
 
@@ -58,7 +60,7 @@ def watch_alarms(cluster):
     return alarms
 
 
-@case(150, slow=True)
+@case(150)
 async def a_distant_node_is_replaced_under_load(run):
     async with contextlib.AsyncExitStack() as stack:
         cluster, stream = await paying_far(run, stack, raft=FAR)
@@ -125,7 +127,7 @@ async def they_also_work_with_default_timers_and_state_transfers(run):
                    top="confirm_results = true")
 
 
-@case(150, slow=True)
+@case(150)
 async def leadership_returns_to_the_preferred_node(run):
     cluster = await run.started(nodes=3)
     await cluster.lead(1)

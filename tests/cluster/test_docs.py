@@ -77,7 +77,7 @@ async def recipes_are_true(run):
     await replay_on_new_cluster(run, ["docs/guides/recipes.md"])
 
 
-@case(60, slow=True)
+@case(60)
 async def guides_are_true(run):
     for name in ("batch-files", "cards", "limits-and-approvals", "migrate", "month-end",
                  "prepaid-credit"):
@@ -89,12 +89,12 @@ async def the_readme_is_true(run):
     await replay_in_source_tree(run, "README.md", libraries=True)
 
 
-@case(120, slow=True)
+@case(120)
 async def the_tutorial_is_true(run):
     await replay_in_source_tree(run, "docs/tutorial.md")
 
 
-@case(90, slow=True)
+@case(90)
 async def the_next_steps_of_the_demo_work(run):
     shell = source_tree(run)
     del shell.env["PAYLEDGER_NODES"]

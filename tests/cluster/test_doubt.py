@@ -15,6 +15,8 @@ from membership import add_nodes, join, taken_in
 from node_logs import logged
 from rollback import filled, pay, put_back, rest
 
+REAL_TIMEOUTS = True
+
 DIVERGED_STATUS = 76
 
 

@@ -4,6 +4,7 @@ import json
 
 from book import fresh
 from client import RpcError
+from cluster import patient
 from harness import case
 
 LARGE = 2 ** 64 - 1  # some clients draw all bits at random
@@ -218,7 +219,7 @@ async def replies_come_in_any_order(run):
     later = await client.send("ledger.info", {"min_seq": info["seq"] + 1_000_000})
     await client.call("ledger.info")
     assert not later.done(), "a read from the future was answered"
-    reply = await asyncio.wait_for(later, 15)
+    reply = await asyncio.wait_for(later, patient(15))
     error = RpcError(reply["error"])
     assert error.code == "read_timeout" and error.retryable and error.recorded is False, error
 

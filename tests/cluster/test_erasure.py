@@ -193,7 +193,7 @@ async def refusals_without_legs_belong_to_the_accounts_of_their_original(run):
     assert "2 erased" in erase(cluster, "--account", "*", "--yes").stdout
 
 
-@case(90, slow=True)
+@case(90)
 async def metadata_from_before_the_upgrade_is_reported(run):
     cluster = run.cluster(nodes=1)
     cluster.build = release_build("75058d70")
@@ -270,7 +270,7 @@ async def joined_beside(run, sound):
     return paid["seq"], new
 
 
-@case(120, slow=True)
+@case(120)
 async def a_state_transfer_prefers_the_peer_that_has_the_metadata(run):
     seq, cluster = await joined_beside(run, sound=True)
     assert await readable(await run.client(cluster, 3)) == [seq]
@@ -279,7 +279,7 @@ async def a_state_transfer_prefers_the_peer_that_has_the_metadata(run):
     assert f"{UNCOVERED}: 1, the first at seq {seq}." in backup.check().stderr
 
 
-@case(120, slow=True)
+@case(120)
 async def a_state_transfer_accepts_what_a_restore_left_on_all_nodes(run):
     _, cluster = await joined_beside(run, sound=False)
     assert await readable(await run.client(cluster, 3)) == []
@@ -510,7 +510,7 @@ async def follow_runbook(cluster, needles):
     return backup
 
 
-@case(180, slow=True)
+@case(180)
 async def no_marker_or_salt_is_left_after_the_runbook(run):
     cluster, client = await books(run, nodes=3, raft="snapshot_seconds = 1",
                                   top='confirm_results = true\nlog = "debug"')

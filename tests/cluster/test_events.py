@@ -7,6 +7,7 @@ import time
 
 from book import Book
 from client import CONNECT_ERRORS, Client, Lost, RpcError, payment
+from cluster import patient
 from command_line import Cli
 from exit_statuses import REFUSED, USAGE
 from harness import case
@@ -119,7 +120,7 @@ async def a_reader_waits_for_what_comes(run):
     await payer.call("payment.create", payment(alice, bob, 100))
     refused = payment(alice, bob, 1)
     await payer.refused("payment.create", refused, "insufficient_funds")
-    reply = await asyncio.wait_for(waiting, 10)
+    reply = await asyncio.wait_for(waiting, patient(10))
     assert [event["id"] for event in reply["result"]["events"]] == [refused["id"]], reply
     assert reply["result"]["events"][0]["error"]["data"]["needed"] == "1", reply
 

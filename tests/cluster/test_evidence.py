@@ -66,7 +66,7 @@ async def restart_pod(cluster, number):
     return done
 
 
-@case(90)
+@case(90, real_timeouts=True)
 async def the_link_between_two_followers_counts(run):
     async with proxied(run, nodes=3) as (cluster, proxies):
         await cluster.lead(1)

@@ -11,6 +11,7 @@ import uuid
 from api_keys import close, new_user
 from book import Book
 from client import payment
+from cluster import inherited
 from command_line import pay_tool, town
 from example_programs import addresses, example
 from harness import TREE, case
@@ -20,7 +21,7 @@ async def passes_its_tests(run, folder):
     done = await asyncio.to_thread(
         subprocess.run, [sys.executable, "-m", "unittest"], capture_output=True, text=True,
         cwd=os.path.join(TREE, "examples", folder), check=False,
-        env={"PYTHONPATH": f"{TREE}/sdk/python",
+        env={"PYTHONPATH": f"{TREE}/sdk/python", **inherited(),
              "PAYLEDGERD": os.path.abspath(run.binary("payledgerd"))})
     assert done.returncode == 0 and "Ran 0 " not in done.stderr, done.stderr
 
@@ -74,7 +75,7 @@ for request in sys.stdin.read().split():
 """
 
 
-@case(90, slow=True)
+@case(90)
 async def the_prepaid_service_survives_a_killed_leader(run):
     cluster = await run.started()
     replies = await feed_while_the_leader_dies(
@@ -85,7 +86,7 @@ async def the_prepaid_service_survives_a_killed_leader(run):
     assert replies[-1] == "0 870"
 
 
-@case(300, slow=True)
+@case(300)
 async def the_card_programme_passes_its_tests_and_survives_a_killed_leader(run):
     async def output(*command):
         done = await asyncio.to_thread(subprocess.run, command, env=env, capture_output=True,
@@ -98,7 +99,7 @@ async def the_card_programme_passes_its_tests_and_survives_a_killed_leader(run):
     env = {"PATH": os.environ["PATH"], "HOME": cluster.dir, "GOCACHE": f"{TREE}/build/go-cache",
            "GOFLAGS": "-buildvcs=false", "GOPROXY": "off", "CARDS_NAMESPACE": str(uuid.uuid4()),
            "PAYLEDGERD": os.path.abspath(run.binary("payledgerd")),
-           "PAYLEDGER_NODES": ",".join(addresses(cluster))}
+           "PAYLEDGER_NODES": ",".join(addresses(cluster)), **inherited()}
     await output("go", "test", "-count=1", "-vet=off")
     await output("go", "build", "-o", cards)
     key = await output(cards, "-set-up")
@@ -115,7 +116,7 @@ async def the_card_programme_passes_its_tests_and_survives_a_killed_leader(run):
 
 
 def balance(path, account):
-    with sqlite3.connect(path, timeout=5) as database:
+    with sqlite3.connect(path, timeout=90) as database:
         try:
             row = database.execute("SELECT posted FROM balances WHERE account = ?",
                                    (account,)).fetchone()
@@ -178,13 +179,13 @@ async def a_client_of_your_own(run):
         ends = f"127.0.0.1:{server.sockets[0].getsockname()[1]}"
         done = await asyncio.to_thread(
             subprocess.run, example("pay.py", alice, bob, "999", ends, *nodes), capture_output=True,
-            text=True, timeout=30, check=True)
+            text=True, timeout=90, check=True)
     assert done.stdout.splitlines()[1:] == [f"{alice} 1", f"{bob} 999"], done.stdout
     again = subprocess.run(example("pay.py", "--id", done.stdout.split()[0], alice, bob, "999",
-                                   *nodes), capture_output=True, text=True, timeout=30, check=True)
+                                   *nodes), capture_output=True, text=True, timeout=90, check=True)
     assert again.stdout == done.stdout, again
     done = subprocess.run(example("pay.py", alice, bob, "2", *nodes), capture_output=True,
-                          text=True, timeout=30, check=False)
+                          text=True, timeout=90, check=False)
     assert done.returncode == 1 and "available" in done.stderr, done
 
 
@@ -208,9 +209,9 @@ async def they_take_a_key(run):
     close(cluster)
     carol = {"PAYLEDGER_KEY": new_user(cluster, "carol", "--accounts", "carol")}
     pay = example("pay.py", "carol", "shop:1", "1", *addresses(cluster))
-    done = subprocess.run(pay, env={}, capture_output=True, text=True, timeout=20, check=False)
+    done = subprocess.run(pay, env={}, capture_output=True, text=True, timeout=90, check=False)
     assert done.returncode == 1 and "login_required" in done.stderr, done
-    subprocess.run(pay, env=carol, capture_output=True, timeout=20, check=True)
+    subprocess.run(pay, env=carol, capture_output=True, timeout=90, check=True)
     path = os.path.join(cluster.dir, "balances.db")
     with subprocess.Popen(example("balances.py", path, *addresses(cluster)), env=carol) as copy:
         try:

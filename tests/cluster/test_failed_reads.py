@@ -16,6 +16,8 @@ from preload import preloaded
 from raft_files import DISK_STATUS, Ledger, newest_snapshot
 from rollback import put_back
 
+REAL_TIMEOUTS = True
+
 MARKERS = {"needs-state", "copy-index", "log-index"}
 
 

@@ -2,11 +2,13 @@
 import asyncio
 import os
 
-from book import Book
+from book import Book, Stream, check_stream
 from client import payment
 from cluster import free_ports, wait_until
 from harness import case
 from proxy import Proxy
+
+REAL_TIMEOUTS = True
 
 # No test lasts as long as this timeout, so it cannot be the cause of an election.
 PATIENT = "heartbeat_ms = 25  election_timeout_ms = 600000"
@@ -69,3 +71,21 @@ async def resets_and_a_slow_leader_cause_no_election(run):
     finally:
         for proxy in proxies:
             await proxy.close()
+
+
+@case(60, real_timeouts=False)
+async def payments_go_through_a_killed_leader(run):
+    cluster = await run.started()
+    client = await run.client(cluster)
+    book = await Book.make(client)
+    stream = Stream(cluster, book, [await book.customer(client, overdraft="unlimited")
+                                    for _ in range(4)])
+    stream.start()
+    await stream.flowing(100)
+    leader, term = await cluster.wait_leader(), stream.newest_term
+    cluster.kill(leader)
+    await stream.term_above(term)
+    await stream.stop()
+    cluster.start(leader)
+    await cluster.wait_leader()
+    await check_stream(cluster, await run.client(cluster, leader), stream)

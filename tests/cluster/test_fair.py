@@ -4,7 +4,7 @@ import json
 
 from api_keys import close, new_user, posted_code
 from client import UNREADY_CLOSE
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from command_line import pay_tool
 from harness import case
 from raw import Raw
@@ -45,7 +45,7 @@ async def leaked_streams_stop_nobody_and_status_names_the_user(run):
         assert "connection limit is reached; mostly those of user leaky" in cluster.log_text(1)
         assert cluster.http(1, "GET", "/livez")[0] == 200
         pay_tool(cluster, "user", "freeze", "leaky", node=1)
-        assert b"leaky" in await asyncio.wait_for(events.reader.readline(), slow(20))
+        assert b"leaky" in await asyncio.wait_for(events.reader.readline(), patient(20))
     finally:
         for one in streams:
             one.close()

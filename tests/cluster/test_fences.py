@@ -11,6 +11,8 @@ from rollback import put_back
 from state_transfer import Weight
 from waits import proceed, reported_wait
 
+REAL_TIMEOUTS = True
+
 DIVERGED_STATUS = 76
 
 
@@ -37,7 +39,7 @@ async def forked(run):
     return ledger, lost_seq
 
 
-@case(90, slow=True)
+@case(90)
 async def a_node_of_another_history_is_no_part_of_a_quorum(run):
     ledger, lost_seq = await forked(run)
     cluster = ledger.cluster
@@ -60,7 +62,7 @@ async def a_node_of_another_history_is_no_part_of_a_quorum(run):
     assert f"ends at seq {lost_seq}," in cluster.log_text(1)
 
 
-@case(90, slow=True)
+@case(90)
 async def only_the_later_history_offers_to_go_on(run):
     ledger, _ = await forked(run)
     cluster = ledger.cluster
@@ -75,7 +77,7 @@ async def only_the_later_history_offers_to_go_on(run):
     assert await posted(await run.client(cluster, await cluster.wait_leader()), ledger.account) == 8
 
 
-@case(90, slow=True)
+@case(90)
 async def a_copy_of_a_replaced_disk_cannot_rejoin(run):
     """It would take its successor's place. Both disks have joined, so neither is the first."""
     ledger = await Ledger.start(run, payments=3)

@@ -42,7 +42,7 @@ async def a_missing_feature_is_named_before_anything_is_stored(run):
     await logged(cluster, 2, "tmpfs")
 
 
-@case(60, slow=True)
+@case(60)
 async def a_node_restarts_in_place_on_an_old_kernel(run):
     cluster, _book, _account = await filled(run, 10)
     victim = await cluster.follower()
@@ -54,7 +54,7 @@ async def a_node_restarts_in_place_on_an_old_kernel(run):
     await taken_in(cluster, victim)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_node_is_replaced_without_rename_exchange(run):
     cluster, book, account = await filled(run, 70, raft=SMALL_LOG)
     without = lacking(run, cluster)

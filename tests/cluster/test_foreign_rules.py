@@ -6,7 +6,7 @@ import re
 
 from book import Book, fresh
 from client import leg, new_id
-from cluster import slow
+from cluster import patient
 from harness import HERE, TREE, case
 
 TABLE = os.path.join(HERE, "foreign_rules.txt")
@@ -159,7 +159,7 @@ class Walk:
 
     async def ends(self, one):
         """Waits for the end of a hold."""
-        for _ in range(int(slow(200))):
+        for _ in range(int(patient(200))):
             if (await self.client.call("payment.get", {"id": one}))["status"] == "expired":
                 return
             await asyncio.sleep(0.05)

@@ -104,7 +104,7 @@ async def without_a_majority_nothing_is_acknowledged(run):
     assert state["posted"] == "20" and state["entries"] == 20, state
 
 
-@case(60)
+@case(60, real_timeouts=True)
 async def a_paused_leader_is_replaced(run):
     """It is not dead but silent; when it wakes it must not answer from the past."""
     cluster = await run.started()

@@ -18,7 +18,7 @@ async def code_after(cluster, make, seconds=5):
         except ConnectionError:
             pass  # it closed before it had read everything
         code = await raw.close_code(seconds)
-        assert await raw.ended(seconds), f"after close code {code} the connection stayed open"
+        assert await raw.ended(), f"after close code {code} the connection stayed open"
         return code
     finally:
         raw.close()
@@ -144,6 +144,7 @@ async def no_pong_is_1008(run):
     """A client that answers no ping is closed after 40 s."""
     cluster = await run.common()
     raw = await Raw.upgraded(cluster)
-    code = await raw.close_code(55)
+    with run.within(55):
+        code = await raw.close_code(55)
     assert code == 1008, code
     raw.close()

@@ -1,4 +1,6 @@
-"""The harness fails a test that leaves undeclared damage or causes a sanitizer report."""
+"""The harness fails a test that leaves undeclared damage or causes a sanitizer report. Its
+clusters keep their leader, and live in TMPDIR."""
+import asyncio
 import os
 import pathlib
 import signal
@@ -90,3 +92,47 @@ async def the_port_of_a_stopped_node_goes_to_no_other_process(run):
     done = subprocess.run(["/usr/bin/python3", "-Bc", GREEDY_TEST, str(free_ports(1)[0])],
                           cwd=HERE, capture_output=True, text=True, check=False)
     assert "other tests have claimed" in done.stderr, done
+
+
+@case()
+async def a_cluster_lives_in_tmpdir(run):
+    parent = run.cluster().dir
+    done = subprocess.run(["/usr/bin/python3", "-Bc",
+                           "import cluster; print(cluster.Cluster('').dir)"], cwd=HERE,
+                          env={"TMPDIR": parent}, capture_output=True, text=True, check=True)
+    assert os.path.dirname(done.stdout) == parent, done
+
+
+async def pause(cluster, numbers, seconds):
+    for number in numbers:
+        cluster.pause(number)
+    await asyncio.sleep(seconds)
+    for number in numbers:
+        cluster.resume(number)
+
+
+async def terms(cluster):
+    await cluster.wait_leader()
+    return {(await cluster.status(number))["term"] for number in cluster.nodes}
+
+
+@case()
+async def pauses_cause_no_election(run):
+    cluster = await run.started(raft="election_timeout_ms = 300")
+    leader, before = await cluster.wait_leader(), await terms(cluster)
+    for numbers, seconds in (([leader], 0.8), (set(cluster.nodes) - {leader}, 0.8),
+                             (cluster.nodes, 2)):
+        await pause(cluster, numbers, seconds)
+        await asyncio.sleep(0.5)  # an election would have begun by now
+        assert await terms(cluster) == before, f"an election after pausing {list(numbers)}"
+
+
+@case()
+async def a_starved_leader_stays(run):
+    cluster = await run.started()
+    leader, before = await cluster.wait_leader(), await terms(cluster)
+    for _ in range(20):  # more than twice PACE_WINDOW_MS
+        await pause(cluster, [leader], 0.3)
+        await asyncio.sleep(0.05)
+    assert await terms(cluster) == before
+    assert "too slow to lead" not in cluster.log_text(leader)

@@ -6,7 +6,7 @@ import random
 
 from book import Book, Pulse
 from client import Client
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from harness import case
 from raw import TEXT, Raw
 
@@ -50,7 +50,7 @@ async def garbage_everywhere(run):
             except ConnectionError:
                 pass
             raw.close()
-    pulse.check(DISTURBANCE_S_MAX)
+    pulse.check(run.deadline(DISTURBANCE_S_MAX))
 
 
 @case(60)
@@ -70,7 +70,7 @@ async def half_frames(run):
                     raw.close()
         for raw in held:
             raw.close()
-    pulse.check(DISTURBANCE_S_MAX)
+    pulse.check(run.deadline(DISTURBANCE_S_MAX))
 
 
 @case(60)
@@ -90,7 +90,7 @@ async def big_announcements_cost_nothing(run):
         raw.close()
     run.note(f"100 announced messages of 4 MiB: {grown} kB more memory")
     assert grown < 150 * 1024, f"memory grew by {grown} kB"
-    pulse.check(DISTURBANCE_S_MAX)
+    pulse.check(run.deadline(DISTURBANCE_S_MAX))
 
 
 @case(60)
@@ -102,7 +102,7 @@ async def deep_json_does_not_disturb(run):
             reply = await client.text(text)
             assert reply["error"]["data"]["code"] == "nesting_too_deep", reply
             assert reply["id"] is None
-    pulse.check(DISTURBANCE_S_MAX)
+    pulse.check(run.deadline(DISTURBANCE_S_MAX))
 
 
 @case(90)
@@ -133,8 +133,9 @@ async def a_slow_reader_is_closed(run):
         await wait_until("the slow reader to be closed", 30, closed, 0.2)
         took = asyncio.get_running_loop().time() - begin
     run.note(f"closed after {took:.1f} s")
+    assert took <= run.deadline(30), f"closed only after {took:.1f} s"
     assert took >= 8, f"closed after {took:.1f} s already: a reader may be slow for 10 s"
-    pulse.check(DISTURBANCE_S_MAX)
+    pulse.check(run.deadline(DISTURBANCE_S_MAX))
     raw.writer.transport.resume_reading()
     code = await raw.close_code(20)
     assert code in (1008, None), code
@@ -158,7 +159,7 @@ async def silent_connections_are_closed(run):
         raw.close()
     assert all(ended), f"{ended.count(False)} of {len(ended)} connections stayed open"
     run.note(f"{len(raws)} silent connections closed within {took:.1f} s")
-    pulse.check(DISTURBANCE_S_MAX)
+    pulse.check(run.deadline(DISTURBANCE_S_MAX))
 
 
 @case(90)
@@ -180,7 +181,7 @@ async def connection_floods(run):
         for one in stay:
             one.socket.transport.abort()  # without a closing handshake
             one.reader.cancel()
-    pulse.check(DISTURBANCE_S_MAX)
+    pulse.check(run.deadline(DISTURBANCE_S_MAX))
 
     async def forgotten():
         return len(os.listdir(f"/proc/{cluster.nodes[1].process.pid}/fd")) <= before + 8
@@ -194,10 +195,10 @@ async def endless_requests_without_reading_replies(run):
     client = await run.client(cluster, 1)
     async with await pulse_of(run, cluster, 2) as pulse:
         futures = [await client.send("ledger.info") for _ in range(5000)]
-        replies = await asyncio.wait_for(asyncio.gather(*futures), slow(40))
+        replies = await asyncio.wait_for(asyncio.gather(*futures), patient(40))
     codes = {reply["error"]["data"]["code"] for reply in replies if "error" in reply}
     assert codes <= {"overloaded"}, codes
     served = sum("result" in reply for reply in replies)
     run.note(f"{served} of {len(replies)} served, the others told `overloaded`")
     assert served >= 1000, f"only {served} were served"
-    pulse.check(DISTURBANCE_S_MAX)
+    pulse.check(run.deadline(DISTURBANCE_S_MAX))

@@ -1,6 +1,5 @@
 """HTTP on the client port: routes, statuses, origins, POST /v1, and the WebSocket handshake."""
 import asyncio
-import http.client
 import json
 
 from book import Book, posted
@@ -248,7 +247,7 @@ async def a_client_may_shut_down_its_sending_side(run):
 @case()
 async def keep_alive_and_pipelining(run):
     cluster = await run.common()
-    connection = http.client.HTTPConnection("127.0.0.1", cluster.nodes[1].client_port, timeout=5)
+    connection = cluster.connection(1)
     for _ in range(3):
         connection.request("POST", "/v1", BODY, JSON)
         response = connection.getresponse()

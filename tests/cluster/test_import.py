@@ -10,7 +10,7 @@ from decimal import Decimal
 import berka
 from backups import Backup, prepared, where
 from client import payment
-from cluster import slow
+from cluster import patient
 from exit_statuses import DATA_STATUS
 from harness import Skip, case
 from import_files import imported, line, pay, restored
@@ -134,7 +134,7 @@ async def the_first_bad_line_ends_an_import_that_reads_ahead(run):
     with subprocess.Popen(command, cwd=cluster.dir, stdin=subprocess.PIPE, bufsize=0,
                           stderr=subprocess.DEVNULL) as process:
         process.stdin.write("\n".join([*START, overdrawn, "", "{"]).encode())
-        assert process.wait(slow(20)) == DATA_STATUS, "it must not wait for the end of the pipe"
+        assert process.wait(patient(20)) == DATA_STATUS, "it must not wait for the end of the pipe"
 
 
 @case(60)
@@ -202,7 +202,7 @@ def on_terminal(cluster, *arguments):
     ours, theirs = pty.openpty()
     with os.fdopen(ours, "rb", buffering=0) as screen, os.fdopen(theirs, "wb") as terminal:
         subprocess.run([os.path.join(cluster.build, "payledgerd"), *arguments], cwd=cluster.dir,
-                       stdout=subprocess.DEVNULL, stderr=terminal, timeout=slow(30), check=True)
+                       stdout=subprocess.DEVNULL, stderr=terminal, timeout=patient(30), check=True)
         os.write(theirs, b"$")
         drawn = b""
         while not drawn.endswith(b"$"):
@@ -233,7 +233,7 @@ def next_month(date):
     return f"{year}-{month + 1:02}-01T00:00:00Z"
 
 
-@case(240, slow=True)
+@case(240)
 async def the_bank_transactions_give_every_month_end_balance(run):
     if not os.path.exists(berka.FILE):
         raise Skip(f"{berka.FILE} is not there (PAYLEDGER_DATA names its folder)")

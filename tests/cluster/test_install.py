@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from cluster import slow
+from cluster import patient
 from harness import TREE, Skip, case
 from subprocesses import output
 
@@ -42,7 +42,7 @@ def completes(shell, setup, folder):
             os.write(outer, line.encode() + b"\n")
             seen = b""
             while not (found := re.search(rb"<<([^<>%]*)>>.*ready: ", seen, re.DOTALL)):
-                assert select.select([outer], [], [], slow(20))[0], seen
+                assert select.select([outer], [], [], patient(20))[0], seen
                 seen += os.read(outer, 4096)
             return found[1].decode()
         try:
@@ -123,7 +123,7 @@ async def another_system_needs_only_the_libraries(_run):
         assert done.returncode == 1 and "run sudo" in done.stderr, done
 
 
-@case(120, slow=True)
+@case(120)
 async def only_the_tested_libraft_is_accepted_by_default(_run):
     real = Path(output("pkg-config", "--variable=pcfiledir", "raft"), "raft.pc").read_text()
     with tempfile.TemporaryDirectory() as folder:

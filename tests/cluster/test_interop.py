@@ -10,7 +10,7 @@ import websockets
 from book import Book, posted
 from chromium import Browser
 from client import payment
-from cluster import slow
+from cluster import patient
 from harness import HERE, Skip, case, require_program
 
 # Runs in the page: opens a socket from the page's own origin and pays.
@@ -41,7 +41,7 @@ async def python_websockets(run):
         url = cluster.url(2)
         async with websockets.connect(url, ssl=cluster.ssl_context()) as socket:
             await socket.send(json.dumps({"jsonrpc": "2.0", "id": "a", "method": "ledger.info"}))
-            reply = json.loads(await asyncio.wait_for(socket.recv(), slow(10)))
+            reply = json.loads(await asyncio.wait_for(socket.recv(), patient(10)))
             assert reply["id"] == "a" and "result" in reply, reply
             await (await socket.ping())
         assert socket.close_code == 1000, socket.close_code
@@ -57,7 +57,7 @@ async def node_ws(run):
         ca = os.path.join(cluster.pki, "ca.pem") if cluster.tls else ""
         done = await asyncio.to_thread(
             subprocess.run, [node, os.path.join(HERE, "interop_ws.js"), cluster.url(3), ca],
-            capture_output=True, text=True, timeout=slow(30), check=False,
+            capture_output=True, text=True, timeout=patient(30), check=False,
             env={**os.environ, "NODE_PATH": modules})
         assert done.returncode == 0 and done.stdout.strip() == "ok", done.stdout + done.stderr
 

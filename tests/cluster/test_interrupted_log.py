@@ -3,17 +3,19 @@ from harness import case
 from kill_procedures import PROCEDURES
 from kill_sweep import sweep
 
+REAL_TIMEOUTS = True
 
-@case(300, slow=True)
+
+@case(300)
 async def snapshot(run):
     await sweep(run, PROCEDURES["snapshot"])
 
 
-@case(300, slow=True)
+@case(300)
 async def truncation(run):
     await sweep(run, PROCEDURES["truncation"])
 
 
-@case(300, slow=True)
+@case(300)
 async def log_repair(run):
     await sweep(run, PROCEDURES["log repair"])

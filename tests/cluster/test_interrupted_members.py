@@ -3,12 +3,14 @@ from harness import case
 from kill_procedures import PROCEDURES
 from kill_sweep import sweep
 
+REAL_TIMEOUTS = True
 
-@case(300, slow=True)
+
+@case(300)
 async def rejoin(run):
     await sweep(run, PROCEDURES["rejoin"])
 
 
-@case(300, slow=True)
+@case(300)
 async def join(run):
     await sweep(run, PROCEDURES["join"])

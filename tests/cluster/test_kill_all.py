@@ -6,6 +6,8 @@ import time
 from book import Book, Stream, check_stream
 from harness import case
 
+REAL_TIMEOUTS = True
+
 
 @case(300)
 async def all_at_once(run):

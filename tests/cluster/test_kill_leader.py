@@ -3,8 +3,9 @@ import math
 import time
 
 from book import Book, Stream, check_stream
-from cluster import slow
 from harness import case
+
+REAL_TIMEOUTS = True
 
 KILLS = 20
 # As promised (jepsen/jepsen/checkers/availability.py): the two that are left may stand for election
@@ -43,8 +44,8 @@ async def twenty_in_a_row(run):
     assert hits > len(times) // 2, f"only {hits} kills hit a payment: the test showed nothing"
     await check_stream(cluster, await run.client(cluster, 1), stream)
     p95_s = times[math.ceil(0.95 * len(times)) - 1]
-    assert p95_s <= slow(RECOVERY_P95_S), f"95th percentile: paid again after {p95_s:.2f} s"
-    assert times[-1] <= slow(RECOVERY_S_MAX), f"payments flowed again only after {times[-1]:.2f} s"
+    assert p95_s <= run.deadline(RECOVERY_P95_S), f"95th percentile: paid after {p95_s:.2f} s"
+    assert times[-1] <= run.deadline(RECOVERY_S_MAX), f"paid again only after {times[-1]:.2f} s"
 
 
 @case(120)

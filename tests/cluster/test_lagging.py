@@ -8,6 +8,8 @@ from cluster import free_ports, wait_until
 from harness import case
 from state_transfer import Weight, caught_up, prepared, slow_links, with_proxies
 
+REAL_TIMEOUTS = True
+
 
 @case(150)
 async def comes_back_while_payments_continue(run):
@@ -27,7 +29,7 @@ async def comes_back_while_payments_continue(run):
              f"{pulse.percentile(99, 0, begin):.1f} before, "
              f"{pulse.percentile(99, begin, end):.1f} during, "
              f"{pulse.percentile(99, end):.1f} after")
-    pulse.check(3.0)
+    pulse.check(run.deadline(3))
     made = weight.made + len(pulse.latencies)
     for number in cluster.nodes:
         reader = await run.client(cluster, number)

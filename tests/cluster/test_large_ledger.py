@@ -119,7 +119,7 @@ def rows_continued(cluster):
     return [int(rows) for rows in found]
 
 
-@case(limit_s=90, slow=True)
+@case(limit_s=90)
 async def the_scrub_continues_on_the_same_file_and_growth_is_reported(run):
     cluster, ann, _ = await town(run)
     await others_pay(ann, 52000)  # SCRUB_SAVE_ROWS_MIN rows, with their ids

@@ -5,9 +5,11 @@ import time
 
 from book import Book, check_cluster
 from client import payment
-from cluster import slow, wait_until
+from cluster import wait_until
 from harness import case
 from proxy import proxied
+
+REAL_TIMEOUTS = True
 
 
 async def ready(cluster, number):
@@ -30,9 +32,9 @@ async def a_follower_whose_connections_hang_is_back_in_seconds(run):
         async def not_ready():
             return not (await ready(cluster, victim))[0]
         await wait_until("the node to say that it serves nobody", 3, not_ready, 0.02)
-        assert time.monotonic() - begin < slow(3)
+        assert time.monotonic() - begin < run.deadline(3)
         await cluster.wait_leader(10)
-        assert time.monotonic() - begin < slow(13)
+        assert time.monotonic() - begin < run.deadline(13)
         run.note(f"ready again after {time.monotonic() - begin:.1f} s")
         # Each direction reconnects on its own, so the one to the leader may still hang.
         await client.settled("payment.create", payment(book.bank, account, 1), 5)

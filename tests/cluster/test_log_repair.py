@@ -13,6 +13,8 @@ from raft_files import (SECTOR, Ledger, batches, closed_segments, flip, newest_s
 from releases import release_build
 from state_transfer import prepared
 
+REAL_TIMEOUTS = True
+
 REPAIRED = "repaired the log"
 
 
@@ -145,7 +147,7 @@ async def snapshots_are_repaired_at_a_start(run):
     assert all("repaired the corrupt snapshot" in cluster.log_text(n) for n in cluster.nodes)
 
 
-@case(90, slow=True)
+@case(90)
 async def a_leader_sends_a_snapshot_whose_file_is_corrupt(run):
     cluster, leader, down, _, _ = await prepared(run, 3)
     cluster.start(down)

@@ -9,10 +9,12 @@ import uuid
 
 from book import Book, posted
 from client import Lost, RpcError, payment
-from cluster import wait_until
+from cluster import PATIENCE, wait_until
 from harness import case
 from lmdb_pages import committed, lose_write
 from releases import release_build
+
+REAL_TIMEOUTS = True
 
 CONFIRM = "confirm_results = true"
 OUTVOTED = "differs from the majority's"
@@ -77,7 +79,7 @@ class Shop:
             with contextlib.suppress(RpcError, Lost, asyncio.TimeoutError):
                 for _ in range(self.LANE_PAYMENTS):
                     await self.client.call("payment.create",
-                                           payment(self.book.bank, self.other, 1), 1)
+                                           payment(self.book.bank, self.other, 1), 1 / PATIENCE)
         lanes = asyncio.gather(*(lane() for _ in range(self.LANES)))
         with contextlib.suppress(RpcError, Lost):
             await self.pay(params)
@@ -143,7 +145,7 @@ async def a_withdrawn_payment_is_found_by_missing(run):
     assert await shop.ask(second) == "reference_conflict"
 
 
-@case(120, slow=True)
+@case(120)
 async def a_confirmed_refund_is_not_paid_twice(run):
     shop = await Shop.open(run, CONFIRM)
     order, other = shop.to_alice(100), shop.to_alice(500)
@@ -169,7 +171,7 @@ async def a_forwarded_retry_is_confirmed_before_its_response(run):
     assert await posted(shop.client, shop.alice) == 100
 
 
-@case(120, slow=True)
+@case(120)
 async def an_outdated_replay_is_not_confirmed(run):
     """A replay changes no digest. The followers dispute the check that the leader logs for it."""
     shop = await Shop.open(run, CONFIRM)
@@ -182,7 +184,7 @@ async def an_outdated_replay_is_not_confirmed(run):
     assert (await shop.ask(hold))["status"] == "captured"
 
 
-@case(120, slow=True)
+@case(120)
 async def a_follower_with_a_lost_write_harms_nobody(run):
     shop = await Shop.open(run, CONFIRM)
     victim = await shop.cluster.follower()
@@ -210,7 +212,7 @@ async def tied(run):
     return shop, away
 
 
-@case(120, slow=True)
+@case(120)
 async def two_nodes_that_differ_wait_for_the_third(run):
     shop, away = await tied(run)
     shop.cluster.start(away)
@@ -218,7 +220,7 @@ async def two_nodes_that_differ_wait_for_the_third(run):
     assert await posted(shop.client, shop.alice) == 100
 
 
-@case(120, slow=True)
+@case(120)
 async def a_sound_node_keeps_its_ledger_and_vote_through_a_restart(run):
     shop, _ = await tied(run)
     cluster = shop.cluster
@@ -229,7 +231,7 @@ async def a_sound_node_keeps_its_ledger_and_vote_through_a_restart(run):
     assert not any("rejoin" in cluster.log_text(number) for number in cluster.nodes)
 
 
-@case(120, slow=True)
+@case(120)
 async def the_runbook_ends_a_tie_without_the_third(run):
     shop, _ = await tied(run)
     cluster = shop.cluster
@@ -244,7 +246,7 @@ async def the_runbook_ends_a_tie_without_the_third(run):
     assert await posted(shop.client, shop.alice) == 100
 
 
-@case(180, slow=True)
+@case(180)
 async def a_cluster_that_release_0_2_left_looping_comes_back(run):
     shop = await Shop.open(run, build=release_build("75058d70"))
     cluster, first = shop.cluster, shop.to_alice(100)

@@ -5,6 +5,8 @@ from cluster import wait_until
 from harness import case
 from membership import add_nodes, ends_well, join, paying, taken_in, votes
 
+REAL_TIMEOUTS = True
+
 DATA = 65
 
 

@@ -9,6 +9,8 @@ from membership import join, shrink, votes
 from raft_files import Ledger, batches, drop_changes, flip, open_segment
 from waits import proceed_until_paying, reboot
 
+REAL_TIMEOUTS = True
+
 
 async def node_1_misses_the_shrink(run):
     """Returns the stopped cluster's ledger, and node 2's file from before the shrink."""
@@ -33,7 +35,7 @@ async def goes_on_without_node_3(ledger):
     assert await posted(await ledger.run.client(cluster, 3), ledger.account) == ledger.paid
 
 
-@case(150, slow=True)
+@case(150)
 async def the_marker_of_a_short_log_names_the_voters(run):
     ledger, before = await node_1_misses_the_shrink(run)
     cluster = ledger.cluster
@@ -44,7 +46,7 @@ async def the_marker_of_a_short_log_names_the_voters(run):
     await goes_on_without_node_3(ledger)
 
 
-@case(150, slow=True)
+@case(150)
 async def beside_a_new_disk_the_configuration_names_them(run):
     ledger, _ = await node_1_misses_the_shrink(run)
     cluster = ledger.cluster
@@ -55,7 +57,7 @@ async def beside_a_new_disk_the_configuration_names_them(run):
     await goes_on_without_node_3(ledger)
 
 
-@case(150, slow=True)
+@case(150)
 async def a_corrupt_log_resumes_beside_outdated_voters(run):
     ledger, before = await node_1_misses_the_shrink(run)
     cluster = ledger.cluster
@@ -68,7 +70,7 @@ async def a_corrupt_log_resumes_beside_outdated_voters(run):
     await goes_on_without_node_3(ledger)
 
 
-@case(150, slow=True)
+@case(150)
 async def the_last_node_goes_on_after_it_lost_the_shrink(run):
     ledger = await Ledger.start(run, raft="peer_wait_seconds = 0")
     cluster = ledger.cluster

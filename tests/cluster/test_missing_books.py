@@ -64,7 +64,7 @@ async def a_retry_must_repeat_what_its_client_had_stated(run):
             await node.client.refused(CREATE, bare, "idempotency_mismatch")
 
 
-@case(120, slow=True)
+@case(120)
 async def below_level_4_a_warning_says_that_retries_need_the_upgrade(run):
     async with temporary(run) as node:
         await node.start("old", release=FOURTH)
@@ -354,7 +354,7 @@ async def random_recovery(node, seed):
 
 
 # Only the release build has payledger-history.
-@case(120, slow=True, sanitized=False)
+@case(120, sanitized=False)
 async def random_histories_come_back_from_a_random_cut(run):
     first, results = random.randrange(10**9), []
     # In the first history, a hold that cannot come back lowers no balance, so it reserves nothing.

@@ -167,7 +167,7 @@ async def what_was_decided_since_stays(run):
     assert rules == [(account, "20", "day", None, None)]
 
 
-@case(90, slow=True)
+@case(90)
 async def a_capture_outlives_its_hold(run):
     loss = await Loss.make(run)
     account = await loss.book.customer(loss.client, 100)
@@ -191,7 +191,7 @@ async def a_capture_outlives_its_hold(run):
         assert await posted(loss.client, loss.shop) == 7
 
 
-@case(90, slow=True)
+@case(90)
 async def refunds_of_an_expired_hold_cannot_be_made_again(run):
     loss = await Loss.make(run)
     account = await loss.book.customer(loss.client, 1000)

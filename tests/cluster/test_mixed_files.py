@@ -14,6 +14,8 @@ from raft_files import checksum
 from rollback import filled, pay, rest
 from state_transfer import SMALL_LOG, Weight
 
+REAL_TIMEOUTS = True
+
 
 def folder(cluster, number):
     return pathlib.Path(cluster.data_dir(number))
@@ -165,7 +167,7 @@ def mixtures(own, earlier, peer, foreign):
             (foreign_segment, "open-1 (is stale|does not continue)"))
 
 
-@case(120, slow=True)
+@case(120)
 async def check_and_moved_refuse_files_that_do_not_belong_together(run):
     cluster, book, account = await filled(run, 5)
     await rest(cluster, *cluster.nodes)
@@ -205,7 +207,7 @@ async def check_and_moved_refuse_files_that_do_not_belong_together(run):
     assert "rejoins as" not in cluster.log_text(1)
 
 
-@case(90, slow=True)
+@case(90)
 async def a_node_with_a_foreign_ledger_or_log_rejoins(run):
     other, _, _ = await filled(run, 8, nodes=1, name="other")
     await rest(other, 1)
@@ -228,7 +230,7 @@ async def a_node_with_a_foreign_ledger_or_log_rejoins(run):
     await check_cluster(cluster)
 
 
-@case(90, slow=True)
+@case(90)
 async def an_entry_that_only_has_the_right_term_is_not_acknowledged(run):
     """No file shows that this entry is not the leader's: it is a plausible next one."""
     cluster, book, account = await filled(run, 3)

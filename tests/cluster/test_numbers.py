@@ -120,7 +120,7 @@ async def digest_is_a_function_of_seq(run):
     assert await cluster.wait_equal() == before
 
 
-@case(60)
+@case(60, real_timeouts=True)
 async def unknown_is_resolvable(run):
     """The leader is cut off with payments on their way: `unknown`, resolved with the same id."""
     cluster = await run.started()

@@ -13,7 +13,7 @@ from api_keys import close, new_user, posted_code
 from backups import Backup, prepared, where
 from book import Book, Pulse
 from client import new_id
-from cluster import slow, wait_until
+from cluster import inherited, patient, wait_until
 from command_line import pay_tool
 from fake_clock import DAY_S, clocks
 from harness import case, require_program
@@ -95,7 +95,7 @@ async def searches_that_mostly_waited_can_be_retried(run):
     assert (await client.call("payment.list", {"reference_prefix": "order-"}))["payments"] == []
 
 
-@case(90)
+@case(90, real_timeouts=True)
 async def a_slow_disk_is_named(run):
     cluster = run.cluster(nodes=3)
     cluster.format()
@@ -267,7 +267,7 @@ async def a_run_whose_clock_is_ahead_records_the_ledgers_time(run):
     await shown(cluster, 1, "its age", lambda status: status["backup"]["age_seconds"] >= 2)
 
 
-@case(180, slow=True)
+@case(180)
 async def the_off_site_copy_restores_the_same_digest(run):
     require_program("restic", "restic")
     cluster, backup, end = await backed_up(run)
@@ -287,8 +287,10 @@ async def the_off_site_copy_restores_the_same_digest(run):
 
     def sh(script):
         return subprocess.run(
-            ["sh", "-ec", script], capture_output=True, text=True, timeout=slow(120), check=False,
-            env={"PATH": f"{os.path.abspath(run.build)}:{os.defpath}", "HOME": new.dir})
+            ["sh", "-ec", script], capture_output=True, text=True, timeout=patient(120),
+            check=False,
+            env={"PATH": f"{os.path.abspath(run.build)}:{os.defpath}", "HOME": new.dir,
+                 **inherited()})
 
     def follow(text):
         blocks = re.findall(r"^   ```sh\n(.*?)^   ```", text, re.M | re.S)

@@ -14,7 +14,7 @@ BATCH = 1000  # payments of one request
 BATCHES = 240
 
 
-@case(60)
+@case(60, real_timeouts=True)
 async def beyond_its_window_a_session_is_overloaded(run):
     cluster = await run.started()
     leader = await cluster.any_leader()

@@ -10,7 +10,7 @@ import tempfile
 import zipfile
 from pathlib import Path
 
-from cluster import slow
+from cluster import patient
 from harness import TREE, case
 from machines import Machine
 from subprocesses import output
@@ -78,7 +78,7 @@ def use_python_library(machine):
         ! ls -d /usr/lib/python3/dist-packages/payledger*""")
 
 
-@case(240, slow=True)
+@case(240)
 async def lintian_finds_no_error(run):
     with tempfile.TemporaryDirectory(prefix="payledger-package-") as folder:
         printed = output(os.path.join(TREE, "scripts", "package"), "--build", run.build, "--to",
@@ -103,7 +103,7 @@ async def the_source_and_the_libraries_carry_the_license_text(_run):
     version = json.loads(output("git", "-C", TREE, "show", "HEAD:package.json"))["version"]
     with tempfile.TemporaryDirectory(prefix="payledger-package-") as folder:
         done = subprocess.run([Path(TREE, "scripts/packaging/libraries"), version, folder],
-                              capture_output=True, timeout=slow(280), check=False)
+                              capture_output=True, timeout=patient(280), check=False)
         assert done.returncode == 0, done
         found = {path.name: [text in one for one in licenses_in(path)]
                  for path in Path(folder).iterdir() if path.suffix != ".pom"}

@@ -184,7 +184,7 @@ async def all_of_it_fits_and_can_be_read(run):
         assert await show("document.querySelector('.charts')") is None, "the cluster page has them"
 
 
-@case(120)
+@case(120, real_timeouts=True)
 async def it_says_what_is_at_risk(run):
     cluster = await run.started(nodes=3, top="request_timeout_ms = 1500")
     first, *others = cluster.nodes

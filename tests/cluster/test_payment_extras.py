@@ -336,7 +336,7 @@ async def the_command_line_has_all_of_it(run):
     assert cli.posted(alice) == 5
 
 
-@case(120, slow=True)
+@case(120)
 async def missing_resends_what_was_decided(run):
     cluster = await run.started(nodes=3)
     client = await run.client(cluster, await cluster.wait_leader())

@@ -56,7 +56,7 @@ async def a_restored_one_can_end_in_every_way(run):
         node.check()
 
 
-@case(120, slow=True)
+@case(120)
 async def both_releases_follow_either_leader(run):
     old = release_build(SIXTH)
     cluster = run.cluster(nodes=3, top="confirm_results = true")

@@ -10,7 +10,7 @@ import ssl
 import threading
 
 from book import Book
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from harness import case
 from node_logs import said
 from rollback import rest
@@ -42,9 +42,11 @@ async def status_of(cluster, *numbers, timeout="500"):
 async def reloads_and_stops(cluster, number, pattern):
     """systemd passes a reload on only after READY=1."""
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as supervisor:
-        supervisor.bind(os.path.join(cluster.dir, "notify"))
-        supervisor.settimeout(slow(10))
-        cluster.start(number, env={"NOTIFY_SOCKET": supervisor.getsockname()})
+        directory = os.open(cluster.dir, os.O_PATH)
+        supervisor.bind(f"/proc/self/fd/{directory}/notify")  # the full path may be too long
+        os.close(directory)
+        supervisor.settimeout(patient(10))
+        cluster.start(number, env={"NOTIFY_SOCKET": "/proc/self/cwd/notify"})
         await waits_for(cluster, number, pattern)
         assert await asyncio.to_thread(supervisor.recv, 100) == b"READY=1"
 
@@ -133,7 +135,7 @@ async def other_requests_and_idle_clients_do_not_disturb_it(run):
             stack.enter_context(socket.create_connection(address)).sendall(b"GET /liv")
         for request in (b"GET /v1/events HTTP/1.1\r\nHost: a\r\n\r\n", b"\xff\x00\r\n\r\n",
                         b"POST /v1 HTTP/1.1\r\nHost: a\r\nContent-Length: 9999\r\n\r\n{"):
-            client = stack.enter_context(socket.create_connection(address, slow(10)))
+            client = stack.enter_context(socket.create_connection(address, patient(10)))
             client.sendall(request)
             with contextlib.suppress(ConnectionResetError):
                 assert client.recv(100) == b"", request

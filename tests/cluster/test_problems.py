@@ -7,6 +7,8 @@ from command_line import pay_tool
 from exit_statuses import REFUSED
 from harness import case
 
+REAL_TIMEOUTS = True
+
 
 async def expect(cluster, number, sentence, *codes):
     """Waits until a node says so, and has these problems and no others; returns its status."""

@@ -7,6 +7,8 @@ from client import payment
 from harness import case
 from proxy import proxied
 
+REAL_TIMEOUTS = True
+
 READS = 300
 
 

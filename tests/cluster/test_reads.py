@@ -70,7 +70,7 @@ async def min_seq_reads_your_writes_anywhere(run):
         assert page["payments"][0]["seq"] == made["seq"], page
 
 
-@case()
+@case(real_timeouts=True)
 async def stale_reads_never_wait(run):
     """Without a majority to ask a stale read answers all the same."""
     cluster = await run.started()
@@ -84,7 +84,7 @@ async def stale_reads_never_wait(run):
     try:
         begin = asyncio.get_running_loop().time()
         assert await posted(client, alice, stale=True) == 7
-        assert asyncio.get_running_loop().time() - begin < 2
+        assert asyncio.get_running_loop().time() - begin < run.deadline(2)
         reply = await client.reply("account.get", {"id": alice}, 15)
         error = RpcError(reply["error"])
         assert error.code in ("read_timeout", "no_leader", "leadership_lost"), error

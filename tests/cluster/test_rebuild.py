@@ -12,7 +12,7 @@ import subprocess
 
 from book import Book, check_cluster, posted
 from client import payment
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from corruption import flip_text, rest
 from harness import case
 from preload import preloaded
@@ -252,8 +252,8 @@ def on_terminal(cluster, *words):
     ours, theirs = pty.openpty()
     done = subprocess.run(
         [os.path.join(cluster.build, "payledgerd"), *words, "--config", cluster.config, "--node",
-         "1"], cwd=cluster.dir, stdout=subprocess.PIPE, stderr=theirs, text=True, timeout=slow(30),
-        check=True)
+         "1"], cwd=cluster.dir, stdout=subprocess.PIPE, stderr=theirs, text=True,
+        timeout=patient(30), check=True)
     os.close(theirs)
     drawn = b""
     with contextlib.suppress(OSError):  # a terminal delivers its text in pieces, and ends with EIO

@@ -11,7 +11,7 @@ import subprocess
 
 from book import check_cluster
 from client import new_id, payment
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from harness import case
 from preload import preloaded
 from releases import (CONFIG, DATA, FIFTH, FIRST, FOURTH, HUGE, ODD_REFERENCES, SECOND, SIXTH,
@@ -159,7 +159,8 @@ async def an_interrupted_missing_leaves_no_copy_of_the_ledger(run):
     done = cluster.daemon(*words, env={"TMPDIR": str(temporary)})
     assert done.returncode == 74 and "Set TMPDIR" in done.stderr, done
     temporary.mkdir()
-    env = {**os.environ, "TMPDIR": str(temporary), "PAYLEDGER_TEST_STALL": "/tmp/payledger-",
+    env = {**os.environ, "TMPDIR": str(temporary),
+           "PAYLEDGER_TEST_STALL": f"{os.path.basename(cluster.dir)}/tmp/payledger-",
            "LD_PRELOAD": preloaded(run, cluster, "tests/cluster/stalled_sync.c")}
     with subprocess.Popen([run.binary("payledgerd"), *words], env=env,
                           stderr=subprocess.DEVNULL) as process:
@@ -169,7 +170,7 @@ async def an_interrupted_missing_leaves_no_copy_of_the_ledger(run):
             await wait_until("the temporary ledger", 10, copying)
         finally:
             process.terminate()
-        assert process.wait(slow(10)) == -signal.SIGTERM
+        assert process.wait(patient(10)) == -signal.SIGTERM
     assert not os.listdir(temporary)
 
 
@@ -346,7 +347,7 @@ async def a_directory_of_the_first_release_that_is_not_whole_is_rejected(run):
     take_over(cluster, old / "stopped")
 
 
-@case(120, slow=True)
+@case(120)
 async def an_interrupted_takeover_is_repeated(run):
     """The process is killed at its first flush of a file, then at its second, and so on."""
     cluster, old, _ = unpacked(run, FIRST, 1)

@@ -36,13 +36,13 @@ async def breaks_of(checkout):
     return found
 
 
-@case(120, slow=True)
+@case(120)
 async def the_interface_of_each_release_is_kept(_run):
     found = await breaks_of(TREE)
     assert not found, "\n".join(found[:40])
 
 
-@case(120, slow=True)
+@case(120)
 async def a_break_of_the_interface_is_found(run):
     checkout = pathlib.Path(run.cluster().dir)
     for part in ("python/payledger", "typescript/src", "go", "java/src"):

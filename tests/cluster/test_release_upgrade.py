@@ -90,32 +90,32 @@ async def upgraded_node_by_node(run, commit, level):
     run.note(f"{len(stream.done)} payments, {stream.retries} retries")
 
 
-@case(120, slow=True)
+@case(120)
 async def the_second_release_is_upgraded_node_by_node(run):
     await upgraded_node_by_node(run, SECOND, 1)
 
 
-@case(120, slow=True)
+@case(120)
 async def the_third_release_is_upgraded_node_by_node(run):
     await upgraded_node_by_node(run, THIRD, 2)
 
 
-@case(120, slow=True)
+@case(120)
 async def the_fourth_release_is_upgraded_node_by_node(run):
     await upgraded_node_by_node(run, FOURTH, 3)
 
 
-@case(120, slow=True)
+@case(120)
 async def the_fifth_release_is_upgraded_node_by_node(run):
     await upgraded_node_by_node(run, FIFTH, 4)
 
 
-@case(120, slow=True)
+@case(120)
 async def the_sixth_release_is_upgraded_node_by_node(run):
     await upgraded_node_by_node(run, SIXTH, 5)
 
 
-@case(90, slow=True)
+@case(90)
 async def a_node_that_still_runs_an_earlier_release_is_backed_up(run):
     """The package is installed, and cron runs the new program, before the node is restarted."""
     for commit in (SIXTH, FIFTH, FOURTH, SECOND, THIRD):
@@ -142,7 +142,7 @@ async def a_node_that_still_runs_an_earlier_release_is_backed_up(run):
         assert f"has all up to seq {seq}," in daemon(cluster, "backup", "--to", "backup")
 
 
-@case(90, slow=True)
+@case(90)
 async def a_backup_without_a_key_needs_the_quorum_of_an_earlier_release(run):
     cluster, _, _ = await old_cluster(run, THIRD)
     cluster.tool("access", "close", "--node", f"127.0.0.1:{cluster.nodes[1].client_port}")
@@ -154,7 +154,7 @@ async def a_backup_without_a_key_needs_the_quorum_of_an_earlier_release(run):
     assert "ends at seq" in said and "restarted with this release" in said, said
 
 
-@case(120, slow=True)
+@case(120)
 async def a_node_with_a_linked_log_is_warned_and_moved(run):
     """Follows "Move the data to another disk" in docs/operations/members.md."""
     cluster, client, stream = await old_cluster(run, THIRD)
@@ -203,7 +203,7 @@ async def outrun(cluster, client, book, number):
     await cluster.wait_equal()
 
 
-@case(180, slow=True)
+@case(180)
 async def the_first_release_is_taken_over_after_kill_9_under_load(run):
     """As docs/operations/upgrade-format-3.md says, with the release's own configuration."""
     cluster, client, stream = await old_cluster(run, FIRST, raft=SMALL_LOG)

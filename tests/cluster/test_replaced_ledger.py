@@ -12,6 +12,8 @@ from kill_procedures import PAD, episode, folder, lagging, pay, plain, stop
 from kill_sweep import DOWN, PEER, VICTIM
 from releases import SECOND, release_build
 
+REAL_TIMEOUTS = True
+
 
 async def logged(cluster, pattern):
     async def found():
@@ -25,7 +27,7 @@ async def has_all(run, scene):
     assert await posted(client, scene.credit) == len(scene.ids)
 
 
-@case(90, slow=True)
+@case(90)
 async def payments_after_an_unfinished_install_survive(run):
     """Release 0.2.0 could run on after such an install, with the old segments still there."""
     scene = await lagging(run)
@@ -59,7 +61,7 @@ async def ahead_of_the_only_peer(run):
     return scene, folder(scene.cluster)
 
 
-@case(90, slow=True)
+@case(90)
 async def an_intact_ledger_is_not_replaced_by_an_older_one(run):
     scene, own = await ahead_of_the_only_peer(run)
     (own / "damaged").touch()
@@ -69,7 +71,7 @@ async def an_intact_ledger_is_not_replaced_by_an_older_one(run):
     assert "starting a state transfer" not in scene.cluster.log_text(VICTIM)
 
 
-@case(90, slow=True)
+@case(90)
 async def a_corrupt_ledger_that_is_ahead_is_preserved(run):
     scene, own = await ahead_of_the_only_peer(run)
     cluster, file = scene.cluster, own / "ledger/data.mdb"
@@ -81,7 +83,7 @@ async def a_corrupt_ledger_that_is_ahead_is_preserved(run):
     assert [path.stat().st_ino for path in own.glob("ledger.kept-*/data.mdb")] == [inode]
 
 
-@case(90, slow=True)
+@case(90)
 async def a_ledger_that_fails_the_audit_is_preserved(run):
     scene, own = await ahead_of_the_only_peer(run)
     cluster = scene.cluster
@@ -110,7 +112,7 @@ async def upgraded_and_behind(run):
     return scene
 
 
-@case(120, slow=True)
+@case(120)
 async def a_copy_without_space_for_its_conversion_waits(run):
     if os.geteuid() != 0 or subprocess.run(["unshare", "-m", "true"], check=False).returncode != 0:
         raise Skip("a file system of its own can be mounted by root only")
@@ -137,7 +139,7 @@ async def a_copy_without_space_for_its_conversion_waits(run):
     assert not re.search("transferred .* corrupt", said), said
 
 
-@case(120, slow=True)
+@case(120)
 async def a_copy_that_outgrows_the_map_is_not_called_corrupt(run):
     scene = await upgraded_and_behind(run)
     cluster = scene.cluster

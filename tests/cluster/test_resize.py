@@ -18,6 +18,8 @@ from raft_files import Ledger, batches, drop_changes, open_segment, raft_dir
 from rollback import pay, put_back
 from waits import proceed, reboot, reported_wait
 
+REAL_TIMEOUTS = True
+
 
 def members_command(cluster, verb, *numbers, at=1):
     cluster.tool("cluster", verb, *map(str, numbers), "--node",
@@ -42,7 +44,7 @@ def stored(cluster, number):
     return segment.read_bytes()[:batches(segment)[-1][2]]
 
 
-@case(120, slow=True)
+@case(120)
 async def a_sole_voter_does_not_reuse_an_entry_that_its_disk_missed(run):
     ledger = await Ledger.start(run, nodes=1)
     cluster = ledger.cluster
@@ -116,17 +118,17 @@ async def forgets_the_growth(run, changes, knows_peers):
     assert await posted(await run.client(cluster, 1), ledger.account) == ledger.paid
 
 
-@case(120, slow=True)
+@case(120)
 async def a_node_that_lost_the_promotions_does_not_pay_alone(run):
     await forgets_the_growth(run, changes=2, knows_peers=True)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_node_that_lost_every_trace_of_its_peers_does_not_pay_alone(run):
     await forgets_the_growth(run, changes=6, knows_peers=False)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_node_that_was_told_to_pay_alone_stops_when_it_meets_a_leader(run):
     ledger = await waits_after_lost_growth(run, changes=2, knows_peers=True)
     cluster = ledger.cluster
@@ -141,7 +143,7 @@ async def a_node_that_was_told_to_pay_alone_stops_when_it_meets_a_leader(run):
     assert cluster.nodes[1].process.returncode == 78
 
 
-@case(120, slow=True)
+@case(120)
 async def a_copy_from_before_the_growth_does_not_pay_alone(run):
     ledger = await Ledger.start(run, nodes=1)
     cluster = ledger.cluster
@@ -170,7 +172,7 @@ async def a_copy_from_before_the_growth_does_not_pay_alone(run):
     assert await posted(await run.client(cluster, 1), ledger.account) == ledger.paid
 
 
-@case(120, slow=True)
+@case(120)
 async def a_sole_voter_stops_when_it_meets_the_cluster_that_it_forgot(run):
     ledger = await Ledger.start(run, nodes=1)
     cluster = ledger.cluster
@@ -195,7 +197,7 @@ async def a_sole_voter_stops_when_it_meets_the_cluster_that_it_forgot(run):
     await ledger.pay(3)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_quorum_pays_although_one_node_missed_the_shrink(run):
     ledger = await Ledger.start(run, nodes=5, raft="peer_wait_seconds = 1")
     cluster = ledger.cluster
@@ -214,7 +216,7 @@ async def a_quorum_pays_although_one_node_missed_the_shrink(run):
     assert await votes(cluster, 3, 1, 2, 3)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_node_that_missed_the_shrink_does_not_wait_for_removed_nodes(run):
     ledger = await Ledger.start(run, nodes=5, raft="peer_wait_seconds = 0")
     cluster = ledger.cluster
@@ -262,7 +264,7 @@ async def fetches_with_outdated_voters(run):
     return ledger
 
 
-@case(120, slow=True)
+@case(120)
 async def a_node_with_outdated_voters_elects_its_last_leader_again(run):
     ledger = await fetches_with_outdated_voters(run)
     await ledger.logged(1, "votes normally again")
@@ -271,7 +273,7 @@ async def a_node_with_outdated_voters_elects_its_last_leader_again(run):
     await ledger.check()
 
 
-@case(120, slow=True)
+@case(120)
 async def a_node_with_outdated_voters_names_no_removed_node(run):
     ledger = await fetches_with_outdated_voters(run)
     cluster = ledger.cluster
@@ -285,7 +287,7 @@ async def a_node_with_outdated_voters_names_no_removed_node(run):
     await ledger.check()
 
 
-@case(120, slow=True)
+@case(120)
 async def a_node_that_missed_its_removal_gives_a_new_disk_no_vote(run):
     ledger = await Ledger.start(run)
     cluster = ledger.cluster
@@ -323,7 +325,7 @@ async def a_node_that_missed_its_removal_gives_a_new_disk_no_vote(run):
     assert await posted(await run.client(cluster, 1), ledger.account) == ledger.paid
 
 
-@case(120, slow=True)
+@case(120)
 async def a_waiting_member_takes_the_vote_of_a_removed_node(run):
     """The members are as after a replacement in the middle of a shrink: three vote, one waits."""
     ledger = await Ledger.start(run, 1)
@@ -370,11 +372,11 @@ async def backup_beside_an_outdated_configuration(run, compacts):
     assert done.returncode == AGAIN_STATUS and "beside another node" in done.stderr, done
 
 
-@case(120, slow=True)
+@case(120)
 async def a_backup_of_a_stopped_node_finds_the_growth_in_its_log(run):
     await backup_beside_an_outdated_configuration(run, compacts=False)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_backup_of_a_stopped_node_finds_the_growth_in_its_snapshot(run):
     await backup_beside_an_outdated_configuration(run, compacts=True)

@@ -13,6 +13,8 @@ from raft_files import (Ledger, batches, closed_segments, flip, open_segment, ov
                         reseal)
 from waits import proceed, reported_wait
 
+REAL_TIMEOUTS = True
+
 NO_END = "peer_wait_seconds = 0"
 FIRST_SEQ_AT = 16  # in an entry
 
@@ -51,7 +53,7 @@ async def resumes(ledger):
     await cluster.wait_equal()
 
 
-@case(180, slow=True)
+@case(180)
 async def a_leader_that_kept_running_refills_a_faulty_log_in_a_bare_quorum(run):
     for damage, nodes in (("dropped", 3), ("applied", 3), ("dropped", 5), ("corrupt", 5)):
         ledger = await log_damaged_beside_an_absent_node(run, damage, nodes)
@@ -60,7 +62,7 @@ async def a_leader_that_kept_running_refills_a_faulty_log_in_a_bare_quorum(run):
         await ledger.stop()
 
 
-@case(120, slow=True)
+@case(120)
 async def a_log_that_resumed_under_an_unheard_leader_catches_up(run):
     async with proxied(run) as (cluster, proxies):
         await cluster.lead(1)
@@ -89,7 +91,7 @@ async def a_log_that_resumed_under_an_unheard_leader_catches_up(run):
         await all_spare(cluster)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_corrupt_log_waits_for_the_operator_if_the_leader_restarted(run):
     ledger = await log_damaged_beside_an_absent_node(run, "corrupt")
     cluster = ledger.cluster
@@ -126,7 +128,7 @@ async def crashed_before_the_first_ledger_commit(run):
     return ledger
 
 
-@case(120, slow=True)
+@case(120)
 async def a_log_without_a_snapshot_or_an_applied_entry_resumes(run):
     ledger = await crashed_before_the_first_ledger_commit(run)
     segment = open_segment(ledger.cluster, 2)
@@ -136,7 +138,7 @@ async def a_log_without_a_snapshot_or_an_applied_entry_resumes(run):
     await resumes(ledger)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_corrupt_first_entry_is_written_again(run):
     ledger = await crashed_before_the_first_ledger_commit(run)
     segment = closed_segments(ledger.cluster, 2)[0]
@@ -147,7 +149,7 @@ async def a_corrupt_first_entry_is_written_again(run):
     assert segment.read_bytes() == intact
 
 
-@case(120, slow=True)
+@case(120)
 async def a_log_that_lost_every_list_of_members_gets_it_from_a_peer(run):
     ledger = await log_damaged_beside_an_absent_node(run, "applied")
     cluster = ledger.cluster
@@ -158,7 +160,7 @@ async def a_log_that_lost_every_list_of_members_gets_it_from_a_peer(run):
     await resumes(ledger)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_log_that_dropped_all_its_writes_resumes(run):
     ledger = await crashed_before_the_first_ledger_commit(run)
     segment = open_segment(ledger.cluster, 2)
@@ -167,7 +169,7 @@ async def a_log_that_dropped_all_its_writes_resumes(run):
     await resumes(ledger)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_disk_that_was_formatted_again_never_resumes(run):
     ledger = await crashed_before_the_first_ledger_commit(run)
     cluster = ledger.cluster
@@ -183,7 +185,7 @@ async def a_disk_that_was_formatted_again_never_resumes(run):
     assert "resuming" not in cluster.log_text(2)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_node_resumes_if_the_quorum_ends_before_it_has_rejoined(run):
     ledger = await log_damaged_beside_an_absent_node(run, "dropped")
     cluster = ledger.cluster
@@ -202,7 +204,7 @@ async def a_node_resumes_if_the_quorum_ends_before_it_has_rejoined(run):
     await resumes(ledger)
 
 
-@case(120, slow=True)
+@case(120)
 async def the_operator_can_go_on_without_the_node_that_reported_the_loss(run):
     ledger = await log_damaged_beside_an_absent_node(run, "dropped")
     cluster = ledger.cluster
@@ -219,7 +221,7 @@ async def the_operator_can_go_on_without_the_node_that_reported_the_loss(run):
     assert await posted(client, ledger.account) in (ledger.paid - 1, ledger.paid)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_complete_log_replaces_the_node_that_reported_the_loss(run):
     ledger = await log_damaged_beside_an_absent_node(run, "dropped")
     cluster = ledger.cluster
@@ -234,7 +236,7 @@ async def a_complete_log_replaces_the_node_that_reported_the_loss(run):
     await resumes(ledger)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_corrupt_log_resumes_beside_a_transferred_ledger_of_a_later_term(run):
     ledger = await log_damaged_beside_an_absent_node(run, "corrupt")
     cluster = ledger.cluster
@@ -254,7 +256,7 @@ async def a_corrupt_log_resumes_beside_a_transferred_ledger_of_a_later_term(run)
     await resumes(ledger)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_log_that_lacks_a_segment_resumes(run):
     ledger = await log_damaged_beside_an_absent_node(run, "dropped")
     cluster = ledger.cluster
@@ -276,7 +278,7 @@ def lose_newest_closed_segment(cluster):
     segment.write_bytes((data[:8] + data[at:]).ljust(len(data), b"\0"))
 
 
-@case(120, slow=True)
+@case(120)
 async def a_log_that_lacks_its_newest_closed_segment_resumes(run):
     for damage, loses_all in (("dropped", False), ("applied", False), ("dropped", True)):
         ledger = await log_damaged_beside_an_absent_node(run, damage)
@@ -289,7 +291,7 @@ async def a_log_that_lacks_its_newest_closed_segment_resumes(run):
         await ledger.stop()
 
 
-@case(120, slow=True)
+@case(120)
 async def a_missing_segment_does_not_hide_a_lost_vote(run):
     ledger = await Ledger.start(run)
     cluster = ledger.cluster
@@ -325,7 +327,7 @@ async def resumes_without_its_writes(ledger, empty_file):
     await resumes(ledger)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_new_voter_that_dropped_all_its_writes_resumes(run):
     ledger = await Ledger.start(run, raft=NO_END)
     cluster = ledger.cluster
@@ -341,7 +343,7 @@ async def a_new_voter_that_dropped_all_its_writes_resumes(run):
     await resumes_without_its_writes(ledger, empty)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_new_voter_resumes_in_a_cluster_that_never_had_an_election(run):
     ledger = await Ledger.start(run, nodes=1, raft=NO_END)
     cluster = ledger.cluster
@@ -367,7 +369,7 @@ async def pays_after_proceed(ledger, absent=3):
     await cluster.wait_equal()
 
 
-@case(150, slow=True)
+@case(150)
 async def a_log_that_contradicts_its_ledger_needs_no_restore(run):
     ledger = await log_damaged_beside_an_absent_node(run, "applied")
     segment = open_segment(ledger.cluster, 2)
@@ -379,7 +381,7 @@ async def a_log_that_contradicts_its_ledger_needs_no_restore(run):
     await pays_after_proceed(ledger)
 
 
-@case(150, slow=True)
+@case(150)
 async def a_ledger_that_contradicts_its_log_is_replaced_and_the_log_resumes(run):
     other = await Ledger.start(run, payments=3, nodes=1, name="other")
     await other.stop()
@@ -390,7 +392,7 @@ async def a_ledger_that_contradicts_its_log_is_replaced_and_the_log_resumes(run)
     await resumes(ledger)
 
 
-@case(150, slow=True)
+@case(150)
 async def a_lost_vote_beside_an_absent_node_needs_no_restore(run):
     ledger = await log_damaged_beside_an_absent_node(run, "dropped")
     for file in raft_dir(ledger.cluster, 2).glob("metadata?"):
@@ -399,7 +401,7 @@ async def a_lost_vote_beside_an_absent_node_needs_no_restore(run):
     await pays_after_proceed(ledger)
 
 
-@case(150, slow=True)
+@case(150)
 async def a_new_incarnation_beside_an_absent_node_needs_no_restore(run):
     ledger = await log_damaged_beside_an_absent_node(run, "dropped")
     join(ledger.cluster, 2)

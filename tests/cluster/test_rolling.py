@@ -9,6 +9,8 @@ from client import payment
 from cluster import wait_until
 from harness import case
 
+REAL_TIMEOUTS = True
+
 MEBIBYTE = 1024 * 1024
 
 

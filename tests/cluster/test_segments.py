@@ -12,6 +12,8 @@ from harness import case
 from node_logs import logged
 from rollback import filled, pay, rest
 
+REAL_TIMEOUTS = True
+
 DISK_STATUS = 74
 SECTOR = 512
 

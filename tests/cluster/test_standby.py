@@ -90,7 +90,7 @@ async def directories_of_three_releases_form_one_cluster(run):
         await standby.check_works_at(level)
 
 
-@case(60, slow=True)
+@case(60)
 async def the_first_command_may_raise_the_level(run):
     standby = await Standby.restored_by(run, SECOND, THIRD, SECOND)
     await standby.start(dict.fromkeys((1, 2, 3)), 1)
@@ -98,7 +98,7 @@ async def the_first_command_may_raise_the_level(run):
     await standby.check_works_at(2)
 
 
-@case(60, slow=True)
+@case(60)
 async def the_leader_takes_the_level_of_an_older_program(run):
     """Node 3 cannot change its level. It starts after the election."""
     for restorer, older, level in ((None, SECOND, 1), (None, THIRD, 2), (SECOND, THIRD, 2)):
@@ -113,7 +113,7 @@ async def the_leader_takes_the_level_of_an_older_program(run):
         await standby.check_works_at(level)
 
 
-@case(60, slow=True)
+@case(60)
 async def an_upgraded_standby_keeps_its_level(run):
     standby = await Standby.restored_by(run, SECOND, SECOND, SECOND)
     await standby.extend_backup()
@@ -126,7 +126,7 @@ async def an_upgraded_standby_keeps_its_level(run):
     await standby.check_works_at(1)
 
 
-@case(60, slow=True)
+@case(60)
 async def a_cluster_that_failed_under_the_last_release_comes_back(run):
     standby = await Standby.restored_by(run, THIRD, SECOND, SECOND)
     await standby.start(dict.fromkeys((1, 2, 3), THIRD), 1)

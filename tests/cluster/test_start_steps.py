@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 from book import check_cluster
-from cluster import slow, wait_until
+from cluster import patient, wait_until
 from harness import Skip, case
 from node_logs import logged
 from preload import preloaded
@@ -43,14 +43,15 @@ async def a_signal_ends_a_long_step(run):
             return cluster.log_text(1).count("stalled\n") == count
         await wait_until(f"a flush of {path}", 10, stalled)
         cluster.signal(1, number)
-        assert await cluster.wait_exit(1, 5) == 0
+        with run.within(5):
+            assert await cluster.wait_exit(1, 5) == 0
     await check_whole(run, cluster, answers)
     assert "ledger.next" not in os.listdir(cluster.data_dir(1))
 
 
 def follow_the_message(cluster, number, prefix=()):
     data = cluster.data_dir(number)
-    subprocess.run([*prefix, "cp", "-aL", data, data + ".new"], check=True, timeout=slow(20))
+    subprocess.run([*prefix, "cp", "-aL", data, data + ".new"], check=True, timeout=patient(20))
     os.rename(data, data + ".old")
     os.rename(data + ".new", data)
     cluster.vouch(number, check=True)
@@ -88,7 +89,7 @@ def mounted(source, target):
 def check_rejected(cluster, prefix, number, part, *words, status=CONFIG):
     done = subprocess.run([*prefix, os.path.join(cluster.build, "payledgerd"), *words, "--config",
                            cluster.config, "--node", str(number)], capture_output=True, text=True,
-                          cwd=cluster.dir, timeout=slow(10), check=False)
+                          cwd=cluster.dir, timeout=patient(10), check=False)
     assert done.returncode == status and f"/{part}: is a mount point" in done.stderr, done
 
 

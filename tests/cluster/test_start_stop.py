@@ -10,7 +10,7 @@ import subprocess
 
 from book import Book, Stream, check_stream, posted
 from client import payment
-from cluster import free_ports, slow, wait_until
+from cluster import free_ports, patient, wait_until
 from cluster_script import Script
 from harness import TREE, case
 
@@ -336,7 +336,7 @@ async def second_instance_is_refused(run):
 
 
 @case(60)
-async def sigterm_stops_within_5_s(run):
+async def sigterm_stops_each_node(run):
     """Also in the middle of payments, as leader and as follower; nothing is lost by it."""
     cluster = await run.started()
     client = await run.client(cluster, await cluster.any_leader())
@@ -352,7 +352,7 @@ async def sigterm_stops_within_5_s(run):
         begin = asyncio.get_running_loop().time()
         status, seconds = await cluster.terminate(number, 8)
         assert status == 0, f"node {number} ended with {status}"
-        assert seconds <= slow(5), f"node {number} took {seconds:.2f} s to stop"
+        assert seconds <= run.deadline(5), f"node {number} took {seconds:.2f} s to stop"
         if number == leader:
             await stream.term_above(term)
             run.note(f"leader stopped in {seconds:.2f} s, the next one paid "
@@ -468,7 +468,7 @@ async def a_supervisor_knows_which_ends_are_final(run):
     script = os.path.join(TREE, "scripts", "cluster")
     done = await asyncio.to_thread(
         subprocess.run, [script, "supervise", daemon, "none", "1"],
-        capture_output=True, text=True, timeout=slow(20), check=False)
+        capture_output=True, text=True, timeout=patient(20), check=False)
     assert done.returncode == 69 and "starting it again" in done.stdout, done
 
 

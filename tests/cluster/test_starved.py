@@ -12,6 +12,8 @@ from cluster import slow, wait_until
 from harness import case
 from raw import Raw
 
+REAL_TIMEOUTS = True
+
 PAGE = b"GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
 LIMIT = 640  # open files: 512 are kept, the two workers of a node have 64 for clients each
 

@@ -13,6 +13,8 @@ from raft_files import Ledger, batches, flip, open_segment, overwrite, raft_dir
 from rollback import pay
 from waits import proceed, proceed_until_paying, reported_wait
 
+REAL_TIMEOUTS = True
+
 SHORT_LOG = "snapshot_seconds = 1  snapshot_trailing = 1"
 
 
@@ -105,7 +107,7 @@ async def goes_on(ledger, kept, at=3):
     assert await posted(await ledger.run.client(cluster, 3), ledger.account) == kept + 1
 
 
-@case(150, slow=True)
+@case(150)
 async def nothing_is_given_up_if_the_absent_node_returns(run):
     ledger = await journal_is_corrupt(run, rejoins=True)
     ledger.cluster.start(1)
@@ -114,31 +116,31 @@ async def nothing_is_given_up_if_the_absent_node_returns(run):
     assert await posted(await run.client(ledger.cluster, 2), ledger.account) == ledger.paid
 
 
-@case(150, slow=True)
+@case(150)
 async def one_command_gives_up_the_missing_state(run):
     ledger = await journal_is_corrupt(run)
     await goes_on(ledger, kept=1)
     assert list(pathlib.Path(ledger.cluster.data_dir(2)).glob("ledger.kept-*"))
 
 
-@case(150, slow=True)
+@case(150)
 async def a_peer_without_a_log_takes_the_command_too(run):
     await goes_on(await journal_is_corrupt(run, rejoins=True), kept=1)
 
 
-@case(150, slow=True)
+@case(150)
 async def removed_nodes_in_the_configuration_do_not_hide_the_command(run):
     await goes_on(await journal_is_corrupt(run, nodes=5), kept=1)
 
 
-@case(200, slow=True)
+@case(200)
 async def members_from_the_lost_history_are_given_up_too(run):
     ledger = await journal_is_corrupt(run, grows=True)
     await goes_on(ledger, kept=1)
     assert await votes(ledger.cluster, 2, 1, 2, 3)
 
 
-@case(120, slow=True)
+@case(120)
 async def joining_nodes_let_no_sole_voter_resume(run):
     ledger = await Ledger.start(run, nodes=1)
     cluster = ledger.cluster
@@ -162,7 +164,7 @@ async def joining_nodes_let_no_sole_voter_resume(run):
     assert "resuming" not in cluster.log_text(1)
 
 
-@case(150, slow=True)
+@case(150)
 async def a_short_log_resumes_beside_a_peer_without_a_log(run):
     ledger = await Ledger.start(run, 1)
     cluster = ledger.cluster
@@ -209,17 +211,17 @@ async def only_a_node_without_a_log_has_the_last_payments(run, log_is_short):
     assert await posted(await run.client(cluster, 2), ledger.account) == ledger.paid
 
 
-@case(150, slow=True)
+@case(150)
 async def a_short_log_takes_the_ledger_of_a_peer_without_a_log(run):
     await only_a_node_without_a_log_has_the_last_payments(run, log_is_short=True)
 
 
-@case(150, slow=True)
+@case(150)
 async def a_corrupt_log_takes_it_too(run):
     await only_a_node_without_a_log_has_the_last_payments(run, log_is_short=False)
 
 
-@case(200, slow=True)
+@case(200)
 async def a_log_begins_at_a_ledger_of_a_term_that_it_missed(run):
     ledger = await Ledger.start(run, 1, nodes=5)
     cluster = ledger.cluster
@@ -239,7 +241,7 @@ async def a_log_begins_at_a_ledger_of_a_term_that_it_missed(run):
     assert await posted(await run.client(cluster, 2), ledger.account) == ledger.paid
 
 
-@case(150, slow=True)
+@case(150)
 async def a_ledger_that_is_ahead_of_its_log_goes_on_beside_a_new_disk(run):
     ledger = await Ledger.start(run, 1, raft=SHORT_LOG)
     cluster = ledger.cluster
@@ -290,7 +292,7 @@ async def all_payments_are_kept(ledger, absent=1):
     await cluster.wait_equal()
 
 
-@case(150, slow=True)
+@case(150)
 async def a_lagging_log_takes_the_ledger_of_a_quarantined_node(run):
     ledger = await Ledger.start(run, 1)
     await only_a_quarantined_node_has_the_last_payments(ledger, are_agreed=True)
@@ -298,7 +300,7 @@ async def a_lagging_log_takes_the_ledger_of_a_quarantined_node(run):
     await all_payments_are_kept(ledger)
 
 
-@case(200, slow=True)
+@case(200)
 async def a_ledger_that_no_quorum_confirms_waits_for_its_command(run):
     ledger = await Ledger.start(run, 1)
     cluster = ledger.cluster
@@ -316,7 +318,7 @@ async def a_ledger_that_no_quorum_confirms_waits_for_its_command(run):
     await all_payments_are_kept(ledger)
 
 
-@case(200, slow=True)
+@case(200)
 async def such_a_ledger_has_a_command_beside_a_new_disk_too(run):
     ledger = await Ledger.start(run, 1)
     cluster = ledger.cluster
@@ -328,7 +330,7 @@ async def such_a_ledger_has_a_command_beside_a_new_disk_too(run):
     await all_payments_are_kept(ledger, absent="[13]")
 
 
-@case(150, slow=True)
+@case(150)
 async def a_lagging_node_fetches_from_nodes_that_its_configuration_lacks(run):
     ledger = await Ledger.start(run, 1, raft=SHORT_LOG)
     cluster = ledger.cluster

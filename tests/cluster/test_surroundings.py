@@ -4,6 +4,8 @@ from harness import case
 from raft_files import Ledger
 from surroundings import Pod, Systemd
 
+REAL_TIMEOUTS = True
+
 NO_END = "peer_wait_seconds = 0"
 WARNING = "cannot read the boot id"
 

@@ -11,10 +11,13 @@ import time
 
 from book import Book, check_cluster, posted
 from client import payment
+from cluster import patient
 from corruption import filled, flip_text, ledger_file, read, rest
 from harness import case
 from node_logs import logged
 from peer_port import hello, peer_says
+
+REAL_TIMEOUTS = True
 
 COPY = 3
 NOT_REACHED, CONFIRMED, DENIED, AHEAD = 1, 4, 5, 6
@@ -143,7 +146,7 @@ async def a_state_is_confirmed_as_it_was(run):
     async def verdict(*question):
         data = b"PCYC" + struct.pack("<QQq32sI", *question)
         raw = await peer_says(cluster, sender, target, COPY, data)
-        answer = await asyncio.wait_for(raw.reader.read(1), 10)
+        answer = await asyncio.wait_for(raw.reader.read(1), patient(10))
         raw.close()
         return answer[0]
     for _ in range(2):

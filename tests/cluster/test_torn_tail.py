@@ -5,6 +5,8 @@ from cluster import wait_until
 from harness import case
 from raft_files import SECTOR, Ledger, batches, open_segment, overwrite, raft_dir, tear
 
+REAL_TIMEOUTS = True
+
 
 async def waits(cluster, asked, torn, awaited):
     """Waits until the status names both nodes, and every running node has tried an election."""
@@ -44,7 +46,7 @@ async def last_payment_torn(run):
     return ledger, leader, torn, away
 
 
-@case(90, slow=True)
+@case(90)
 async def the_cluster_waits_for_the_node_that_has_the_payment(run):
     ledger, leader, torn, _ = await last_payment_torn(run)
     cluster = ledger.cluster
@@ -58,7 +60,7 @@ async def the_cluster_waits_for_the_node_that_has_the_payment(run):
     await ledger.check()
 
 
-@case(90, slow=True)
+@case(90)
 async def the_cluster_goes_on_when_the_marker_is_deleted(run):
     ledger, _, torn, _ = await last_payment_torn(run)
     (raft_dir(ledger.cluster, torn) / "torn-tail").unlink()

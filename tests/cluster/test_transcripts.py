@@ -35,32 +35,32 @@ async def check(run, commit, superseded=()):
     assert not unused, f"no longer different: {unused}"
 
 
-@case(120, slow=True)
+@case(120)
 async def ce315c18(run):
     await check(run, "ce315c18", SUPERSEDED)
 
 
-@case(120, slow=True)
+@case(120)
 async def beb403e3(run):
     await check(run, "beb403e3")
 
 
-@case(120, slow=True)
+@case(120)
 async def release_75058d70(run):
     await check(run, "75058d70")
 
 
-@case(120, slow=True)
+@case(120)
 async def release_c8ce1963(run):
     await check(run, "c8ce1963")
 
 
-@case(120, slow=True)
+@case(120)
 async def release_4afd7926(run):
     await check(run, "4afd7926")
 
 
-@case(120, slow=True)
+@case(120)
 async def release_39622711(run):
     await check(run, "39622711")
 

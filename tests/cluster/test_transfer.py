@@ -13,6 +13,8 @@ from harness import case
 from membership import taken_in
 from state_transfer import Weight, slow_links, with_proxies
 
+REAL_TIMEOUTS = True
+
 DISK_STATUS = 74
 # Holds a read transaction of the ledger in argv[1], as a backup does for a moment.
 READER = """
@@ -85,7 +87,7 @@ async def finish(cluster, proxies, new):
     await check_cluster(cluster)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_slow_transfer_does_not_grow_the_senders_ledger(run):
     cluster = await with_proxies(run)
     async with slow_links(cluster) as proxies:
@@ -103,7 +105,7 @@ async def a_slow_transfer_does_not_grow_the_senders_ledger(run):
         await finish(cluster, proxies, new)
 
 
-@case(120, slow=True)
+@case(120)
 async def a_restarted_leader_keeps_the_member_that_copies(run):
     cluster = await with_proxies(run)
     async with slow_links(cluster) as proxies:
@@ -147,7 +149,7 @@ async def reports(cluster):
     return len(texts) > 1 and "Storage is full" in texts[0] and texts
 
 
-@case(90, slow=True)
+@case(90)
 async def a_map_that_a_killed_reader_filled_is_free_again(run):
     """The reader runs in another PID namespace. While the map is full, every message names it."""
     cluster = run.cluster(nodes=1)

@@ -16,6 +16,8 @@ from kill_sweep import DOWN, PEER, RAFT, SMALL_LOG, VICTIM
 from node_logs import logged
 from state_transfer import Weight, caught_up, slow_links, with_proxies
 
+REAL_TIMEOUTS = True
+
 NEWER_STATUS = 69
 RECORDS = "payledger_transfer_records_total"
 
@@ -58,12 +60,12 @@ async def extended_by(run, payments):
     assert file.stat().st_ino == inode, "the ledger was replaced"
 
 
-@case(90, slow=True)
+@case(90)
 async def only_the_missed_records_are_fetched(run):
     await extended_by(run, 20)
 
 
-@case(90, slow=True)
+@case(90)
 async def a_node_that_missed_only_empty_entries_fetches_no_record(run):
     await extended_by(run, 0)
 
@@ -79,7 +81,7 @@ async def a_corrupt_ledger_is_replaced_without_a_leader(run):
     await check_transferred(run, scene)
 
 
-@case(90, slow=True)
+@case(90)
 async def a_ledger_that_no_peer_continues_is_replaced_and_preserved(run):
     other, scene = await other_journal(run), await plain(run)
     cluster, own = scene.cluster, folder(scene.cluster)
@@ -109,7 +111,7 @@ async def a_download_that_does_not_continue_is_deleted(run):
     assert "does not continue the download" in log and "rejected" not in log, log
 
 
-@case(90, slow=True)
+@case(90)
 async def an_offer_that_no_peer_serves_is_dropped_with_its_download(run):
     other, scene = await other_journal(run), await plain(run)
     cluster, own = scene.cluster, folder(scene.cluster)
@@ -209,7 +211,7 @@ async def slow_download(run, raft=""):
         yield cluster, leader, down, client, weight, proxies
 
 
-@case(180, slow=True)
+@case(180)
 async def a_download_resumes_after_a_restart_with_another_peer(run):
     async with slow_download(run) as (cluster, _, down, _, weight, proxies):
         sender = int(re.findall(r"starting a state transfer from node (\d)",
@@ -228,7 +230,7 @@ async def a_download_resumes_after_a_restart_with_another_peer(run):
         assert not leftovers(cluster, down)
 
 
-@case(300, slow=True)
+@case(300)
 async def a_node_rejoins_although_the_peers_cut_their_logs_meanwhile(run):
     async with slow_download(run, "  copy_hold_mb = 64") as found:
         cluster, leader, down, client, weight, proxies = found

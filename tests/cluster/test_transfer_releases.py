@@ -5,6 +5,8 @@ from kill_procedures import episode, folder, leave_behind, pay, plain, stop
 from kill_sweep import DOWN, PEER, VICTIM
 from releases import FIFTH, FOURTH, SECOND, SIXTH, THIRD, release_build
 
+REAL_TIMEOUTS = True
+
 
 async def transfer_between(run, scene, senders, receiver):
     """Returns what the receiver logged."""
@@ -31,12 +33,12 @@ async def both_directions(run, commit):
     await check_transferred(run, scene)
 
 
-@case(150, slow=True)
+@case(150)
 async def with_the_second_release(run):
     await both_directions(run, SECOND)
 
 
-@case(150, slow=True)
+@case(150)
 async def with_the_third_release(run):
     await both_directions(run, THIRD)
 
@@ -49,22 +51,22 @@ async def journals_in_both_directions(run, commit):
     await check_transferred(run, scene)
 
 
-@case(150, slow=True)
+@case(150)
 async def with_the_fourth_release(run):
     await journals_in_both_directions(run, FOURTH)
 
 
-@case(150, slow=True)
+@case(150)
 async def with_the_fifth_release(run):
     await journals_in_both_directions(run, FIFTH)
 
 
-@case(150, slow=True)
+@case(150)
 async def with_the_sixth_release(run):
     await journals_in_both_directions(run, SIXTH)
 
 
-@case(150, slow=True)
+@case(150)
 async def the_journal_of_the_leader_is_preferred_to_a_whole_copy(run):
     old = release_build(THIRD)
     scene = await leave_behind(run, await plain(run, old))
@@ -79,7 +81,7 @@ async def the_journal_of_the_leader_is_preferred_to_a_whole_copy(run):
     assert f"from node {DOWN}: the journal after" in log, log
 
 
-@case(150, slow=True)
+@case(150)
 async def a_transfer_keeps_the_level_and_crosses_an_upgrade(run):
     scene = await plain(run, release_build(THIRD))
     cluster = scene.cluster
@@ -100,7 +102,7 @@ async def a_transfer_keeps_the_level_and_crosses_an_upgrade(run):
     assert (await cluster.status(VICTIM))["level"] == level > 2
 
 
-@case(200, slow=True)
+@case(200)
 async def a_rollback_and_a_later_upgrade_ignore_an_unfinished_transfer(run):
     old = release_build(THIRD)
     scene = await plain(run, old)

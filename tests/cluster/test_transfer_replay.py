@@ -9,6 +9,8 @@ from journal_transfer import check_transferred, kill_in_transfer, leftovers, vic
 from kill_procedures import episode, folder, lagging
 from kill_sweep import AGAIN_STATUS, DOWN, PEER, VICTIM
 
+REAL_TIMEOUTS = True
+
 REPLAYED = "the transferred ledger is intact"
 
 
@@ -20,7 +22,7 @@ async def killed_in_replay(run):
     return scene
 
 
-@case(90, slow=True)
+@case(90)
 async def the_next_start_finishes_it_without_a_peer(run):
     scene = await killed_in_replay(run)
     cluster = scene.cluster
@@ -37,7 +39,7 @@ async def the_next_start_finishes_it_without_a_peer(run):
     await check_transferred(run, scene)
 
 
-@case(90, slow=True)
+@case(90)
 async def a_corrupt_file_makes_the_ledger_count_as_corrupt(run):
     scene = await killed_in_replay(run)
     file = folder(scene.cluster) / "ledger.download/1.journal"
@@ -47,7 +49,7 @@ async def a_corrupt_file_makes_the_ledger_count_as_corrupt(run):
     assert "is missing or corrupt" in log and "the journal after seq 0" in log, log
 
 
-@case(90, slow=True)
+@case(90)
 async def a_stale_marker_file_does_not_make_the_ledger_count_as_corrupt(run):
     scene = await killed_in_replay(run)
     cluster, marker = scene.cluster, folder(scene.cluster) / "replay"
@@ -60,7 +62,7 @@ async def a_stale_marker_file_does_not_make_the_ledger_count_as_corrupt(run):
     assert "needs a state transfer" not in log and "stale marker file" in log, log
 
 
-@case(90, slow=True)
+@case(90)
 async def it_waits_for_disk_space_and_keeps_its_files(run):
     if os.geteuid() != 0 or subprocess.run(["unshare", "-m", "true"], check=False).returncode != 0:
         raise Skip("a file system of its own can be mounted by root only")

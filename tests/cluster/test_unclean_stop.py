@@ -16,6 +16,8 @@ from releases import FIFTH, release_build
 from rollback import put_back
 from waits import proceed, reboot, reported_wait
 
+REAL_TIMEOUTS = True
+
 NO_END = "peer_wait_seconds = 0"
 GOES_ON = "going on without node"
 
@@ -61,7 +63,7 @@ async def a_connected_node_with_the_payment_is_not_passed_over(run):
     await ledger.check()
 
 
-@case(120, slow=True)
+@case(120)
 async def the_wait_after_a_power_cut_outlasts_restarts(run):
     ledger, _ = await last_write_dropped(run, NO_END)
     cluster = ledger.cluster
@@ -77,7 +79,7 @@ async def the_wait_after_a_power_cut_outlasts_restarts(run):
     assert GOES_ON not in cluster.log_text(2)
 
 
-@case(120, slow=True)
+@case(120)
 async def one_command_goes_on_and_the_lost_payment_is_logged(run):
     ledger, lost = await last_write_dropped(run, NO_END)
     cluster = ledger.cluster
@@ -95,7 +97,7 @@ async def one_command_goes_on_and_the_lost_payment_is_logged(run):
     await ledger.logged(1, f"payments={lost}")
 
 
-@case(90, slow=True)
+@case(90)
 async def the_wait_after_a_power_cut_expires(run):
     ledger = await Ledger.start(run, raft="peer_wait_seconds = 3")
     cluster = ledger.cluster
@@ -143,7 +145,7 @@ async def pays_beside_a_lost_log(run, lose):
     await cluster.wait_equal()
 
 
-@case(90, slow=True)
+@case(90)
 async def a_torn_log_does_not_wait_for_a_replaced_disk(run):
     def replace(cluster):
         shutil.rmtree(cluster.data_dir(3))
@@ -151,7 +153,7 @@ async def a_torn_log_does_not_wait_for_a_replaced_disk(run):
     await pays_beside_a_lost_log(run, replace)
 
 
-@case(90, slow=True)
+@case(90)
 async def a_torn_log_does_not_wait_for_a_node_that_must_rejoin(run):
     def empty(cluster):
         for path in raft_dir(cluster, 3).iterdir():
@@ -164,7 +166,7 @@ def move_without_moved(cluster, number):
     put_back(old, cluster.data_dir(number))
 
 
-@case(90, slow=True)
+@case(90)
 async def a_copied_directory_is_awaited_and_moved_is_named(run):
     ledger, _ = await last_write_dropped(run, "peer_wait_seconds = 6")
     cluster = ledger.cluster
@@ -198,7 +200,7 @@ async def a_copied_directory_is_awaited_and_moved_is_named(run):
     assert GOES_ON not in cluster.log_text(2) + cluster.log_text(3)
 
 
-@case(90, slow=True, sanitized=False)  # the earlier release has no such build
+@case(90, sanitized=False)  # the earlier release has no such build
 async def a_copy_on_an_earlier_release_is_awaited_too(run):
     old = release_build(FIFTH)
     cluster = run.cluster(raft="peer_wait_seconds = 6")
@@ -224,7 +226,7 @@ async def a_copy_on_an_earlier_release_is_awaited_too(run):
     await all_spare(cluster, 60)
 
 
-@case(90, slow=True)
+@case(90)
 async def the_operator_can_go_on_without_a_copy(run):
     ledger = await Ledger.start(run, raft=NO_END)
     cluster = ledger.cluster
@@ -239,7 +241,7 @@ async def the_operator_can_go_on_without_a_copy(run):
     assert await posted(await run.client(cluster, 1), ledger.account) == ledger.paid
 
 
-@case(90, slow=True)
+@case(90)
 async def one_command_goes_on_beside_two_copies(run):
     ledger = await Ledger.start(run)
     cluster = ledger.cluster
@@ -255,7 +257,7 @@ async def one_command_goes_on_beside_two_copies(run):
     assert await posted(await run.client(cluster, 1), ledger.account) == ledger.paid
 
 
-@case(90, slow=True)
+@case(90)
 async def a_restricted_node_without_a_quorum_names_its_wait_and_accepts_proceed(run):
     ledger = await Ledger.start(run, raft=NO_END)
     cluster = ledger.cluster

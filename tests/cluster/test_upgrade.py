@@ -49,7 +49,7 @@ async def open_next(run, cluster, book, name):
                                    **more}
 
 
-@case(120, slow=True)
+@case(120)
 async def there_and_back_and_there_under_load(run):
     new = next_build(run)
     cluster = await run.started()
@@ -118,7 +118,7 @@ async def there_and_back(run, cluster, book, stream, new):
     await stream.flowing(50)
 
 
-@case(slow=True)
+@case()
 async def a_new_cluster_begins_at_the_newest_level(run):
     cluster = run.cluster()
     new = next_build(run)
@@ -136,7 +136,7 @@ async def a_new_cluster_begins_at_the_newest_level(run):
     await wait_until("the status shows the newest level", 10, shown)
 
 
-@case(90, slow=True)
+@case(90)
 async def a_state_is_copied_between_store_formats(run):
     new = next_build(run)
     cluster = await run.started()
@@ -156,7 +156,7 @@ async def a_state_is_copied_between_store_formats(run):
     cluster.build = new  # for the final check: only it reads both store formats
 
 
-@case(90, slow=True)
+@case(90)
 async def a_ledger_that_can_not_be_made_anew_is_fetched(run):
     new = next_build(run)
     cluster = await run.started()

@@ -117,7 +117,7 @@ async def old_cluster(run, commit=FOURTH, **options):
     return cluster
 
 
-@case(240, slow=True, sanitized=False)
+@case(240, sanitized=False)
 async def all_machines_run_it_at_once_and_are_interrupted(run):
     cluster = await old_cluster(run, nodes=run.rounds(3, 5))
     everyone = list(cluster.nodes)
@@ -147,7 +147,7 @@ async def all_machines_run_it_at_once_and_are_interrupted(run):
         assert "switched to the rebuilt ledger" in cluster.log_text(number)
 
 
-@case(240, slow=True, sanitized=False)
+@case(240, sanitized=False)
 async def no_node_stops_while_another_is_down(run):
     cluster = await old_cluster(run, SIXTH, tls=True,
                                 top='# node 1 { client = "127.0.0.1:1" }')
@@ -174,7 +174,7 @@ async def no_node_stops_while_another_is_down(run):
         assert machines.jobs == [(3, [1, 2]), (1, [1, 2, 3])], machines.jobs
 
 
-@case(120, slow=True, sanitized=False)
+@case(120, sanitized=False)
 async def no_node_stops_while_the_others_cannot_reach_each_other(run):
     cluster = run.cluster()
     cluster.build = release_build(FOURTH)
@@ -197,14 +197,14 @@ async def no_node_stops_while_the_others_cannot_reach_each_other(run):
         assert not machines.jobs
 
 
-@case(60, slow=True, sanitized=False)
+@case(60, sanitized=False)
 async def an_earlier_release_is_left_to_the_manual_procedure(run):
     with contextlib.closing(Machines(run, await old_cluster(run, THIRD, nodes=1))) as machines:
         await machines.upgrade(1).ends(CONFIG, "by hand")
         assert not machines.jobs
 
 
-@case(120, slow=True, sanitized=False)
+@case(120, sanitized=False)
 async def a_node_that_has_never_run_is_not_started(run):
     """A warm standby would become a second cluster."""
     cluster = await old_cluster(run, nodes=1)
@@ -231,7 +231,7 @@ async def a_node_that_has_never_run_is_not_started(run):
         await machines.upgrade(1).ends()
 
 
-@case(120, slow=True, sanitized=False)
+@case(120, sanitized=False)
 async def a_node_whose_exit_status_forbids_a_restart_is_not_started(run):
     cluster = await old_cluster(run, nodes=1)
     cluster.kill(1)
