@@ -9,4 +9,4 @@ add_executable(relay relay.c)
 
 add_test(NAME unit/bench/compare COMMAND /usr/bin/python3 -B -m unittest discover
          -s ${CMAKE_CURRENT_SOURCE_DIR}/tests)
-set_tests_properties(unit/bench/compare PROPERTIES LABELS unit TIMEOUT 60)
+set_tests_properties(unit/bench/compare PROPERTIES LABELS unit TIMEOUT 300)

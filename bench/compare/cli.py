@@ -9,7 +9,7 @@ import re
 import shlex
 import sys
 
-from . import keeper, loads, pairs, payledger, plan, postgres, publish, rounds, scale
+from . import arguments, keeper, loads, pairs, payledger, plan, postgres, publish, rounds, scale
 from . import machine, scenarios, single, tigerbeetle, upgrade, workspace
 from .context import Context
 
@@ -17,6 +17,18 @@ STORE = os.path.join(payledger.ROOT, "bench", "store")
 KINDS = (*publish.KINDS, "operations")
 PAIRS, PAIR_SECONDS, SCALE_SECONDS, SCALE_ORDERS = 3, 2, 5, 10_000_000
 SINGLE_PAYMENTS = 100_000_000
+MEASURING = {"build", "dir", "store"}
+NAMED = MEASURING | {"list", "rounds", "seconds"}
+# The options that have an effect on each command.
+OPTIONS = {
+    "loads": NAMED | {"confirm", "against"}, "network": NAMED | {"confirm", "against"},
+    "postgres": NAMED | {"confirm"}, "tigerbeetle": NAMED | {"confirm", "program"},
+    "operations": NAMED | {"size"}, "upgrade": MEASURING | {"payments", "against"},
+    "scale": MEASURING | {"payments", "single", "rounds", "seconds"},
+    "report": {"store"}, "publish": {"store"},
+}
+OPTION_OF_OPERATION = {"connections": "idle", "half_rate": "trace", "backup": "payments",
+                       "restore": "payments"}
 
 
 def parser():
@@ -33,12 +45,13 @@ def parser():
                       "report: print the stored results; publish: write all but those of "
                       "operations into docs/performance.md")
     made.add_argument("names", nargs="*", help="of loads or operations; all of them without a name")
-    made.add_argument("--rounds", "--pairs", type=int)
-    made.add_argument("--seconds", type=int, help="measured time of a round")
-    made.add_argument("--payments", type=int, help="stored in a large ledger")
+    made.add_argument("--list", action="store_true", help="only print these names")
+    made.add_argument("--rounds", "--pairs", type=arguments.positive)
+    made.add_argument("--seconds", type=arguments.positive, help="measured time of a round")
+    made.add_argument("--payments", type=arguments.positive, help="stored in a large ledger")
     made.add_argument("--single", action="store_true",
                       help="scale: one node, and 100,000,000 plain payments with random ids")
-    made.add_argument("--build", default=os.path.join(payledger.ROOT, "build", "release"))
+    arguments.add_build(made)
     made.add_argument("--against", type=os.path.abspath,
                       help="another build, for loads, network or upgrade")
     made.add_argument("--program", type=os.path.abspath, help="TigerBeetle's, for tigerbeetle")
@@ -47,11 +60,10 @@ def parser():
     made.add_argument("--dir", default="/tmp", help="on the disk that is to be measured")
     made.add_argument("--store", default=STORE, help="where results are kept as JSON")
     group = made.add_argument_group("options of operations")
-    group.add_argument("--list", action="store_true", help="print their names")
     group.add_argument("--size", choices=tuple(plan.SIZES), default="full",
                        help="medium: shorter rounds; quick: one round, and less of everything")
-    group.add_argument("--idle", type=int, help="idle clients of `connections`")
-    group.add_argument("--trace", type=int, help="seconds of `half_rate`")
+    group.add_argument("--idle", type=arguments.positive, help="idle clients of `connections`")
+    group.add_argument("--trace", type=arguments.positive, help="seconds of `half_rate`")
     return made
 
 
@@ -79,10 +91,6 @@ def load(options, kind):
 
 
 def operations(options, command):
-    if options.list:
-        for scenario in scenarios.ALL:
-            print(f"{scenario.name:14} {scenario.what}: {scenario.target}")
-        return 0
     given = {"rounds": options.rounds, "seconds": options.seconds, "idle": options.idle,
              "payments": options.payments, "trace_s": options.trace}
     settings = dataclasses.replace(plan.SIZES[options.size],
@@ -101,6 +109,8 @@ def paired(options, command):
     wanted = loads.chosen(loads.KINDS[options.what], options.names)
     if options.what == "tigerbeetle" and not options.program:
         raise workspace.Failed("tigerbeetle needs --program, the path of TigerBeetle's program")
+    if any(load.round_trip_ms or load.flush_ms for load in wanted):
+        payledger.helpers(options.build)  # fails now rather than after the first loads
     with contextlib.closing(workspace.Workspace(options.dir)) as space:
         top = "confirm_results = true" if options.confirm else ""
         makers = {pairs.OURS: lambda: payledger.Payledger(space, options.build, top=top)}
@@ -190,11 +200,44 @@ def run(options, command):
         return 130
 
 
-def main(arguments):
-    options = parser().parse_args(arguments)
-    command = shlex.join(["bench/run", *arguments])
+def named(options):
+    """The loads or operations that the command would run."""
+    if options.what == "operations":
+        return scenarios.chosen(options.names)
+    if options.what in loads.KINDS:
+        return loads.chosen(loads.KINDS[options.what], options.names)
+    return []
+
+
+def unused(options, chosen):
+    used = OPTIONS[options.what] | {"what", "names"}
+    if options.what == "operations":
+        used |= {OPTION_OF_OPERATION.get(one.name) for one in chosen}
+    elif options.single or (chosen and all(load.once_s for load in chosen)):
+        used -= {"rounds", "seconds"}
+    return set(vars(options)) - used
+
+
+def main(words):
+    made = parser()
+    options = made.parse_args(words)
+    try:
+        chosen = named(options)
+    except workspace.Failed as error:
+        made.exit(1, f"bench/run: {error}\n")
+    if options.names and not chosen:
+        made.error(f"{options.what} takes no names, but got {options.names[0]}")
+    what = "scale --single" if options.what == "scale" and options.single else options.what
+    arguments.refuse(made, unused(options, chosen), " ".join([what, *options.names]), words)
+    if options.list:
+        for one in chosen:
+            print(f"{one.name:14} {one.what}" + (f": {one.target}" if what == "operations" else ""))
+        return 0
+    if "build" in OPTIONS[options.what]:
+        for build in filter(None, (options.build, options.against)):
+            arguments.require_build(made, build)
+    command = shlex.join(["bench/run", *words])
     # The command is published, and a local path means nothing there.
     command = re.sub(r"--against[ =]('[^']*'|\S+)", "--against OTHER", command)
     command = re.sub(r"--program[ =]('[^']*'|\S+)", "--program PATH", command)
-    options.build = os.path.abspath(options.build)
     return keeper.kept(lambda: run(options, command), options.dir)

@@ -35,6 +35,15 @@ def wait_until(what: str, seconds: float, condition: object) -> None:
     asyncio.run(clusters.wait_until(what, seconds, condition))
 
 
+def helpers(build):
+    """The paths of the relay and of the slow disk: in this build, or else in build/release."""
+    for folder in (build, os.path.join(ROOT, "build", "release")):
+        paths = [os.path.join(folder, "bench", name) for name in ("relay", "libslow_disk.so")]
+        if all(map(os.path.exists, paths)):
+            return paths
+    raise workspace.Failed("a helper program is missing: run scripts/build release relay slow_disk")
+
+
 class Configured(clusters.Cluster):
     """A cluster as scripts/cluster makes it, in the run's directory."""
 
@@ -66,12 +75,7 @@ class Payledger:
 
     def slow_down(self, round_trip_ms: float, flush_ms: int) -> None:
         """Before the start: delays the peer links, and makes every flush take longer."""
-        relay, shim = (os.path.join(self.client, "bench", name)
-                       for name in ("relay", "libslow_disk.so"))
-        for path in (relay, shim):
-            if not os.path.exists(path):
-                raise workspace.Failed(f"{path} is missing: run cmake --build {self.client} "
-                                       "--target relay slow_disk")
+        relay, shim = helpers(self.client)
         if flush_ms:
             self.env = {"LD_PRELOAD": shim, "SLOW_DISK_MS": str(flush_ms), "SLOW_DISK_ASYNC": "1"}
         if round_trip_ms:

@@ -135,9 +135,10 @@ def paused(context):
 
 @contextlib.contextmanager
 def slow_disk(context):
-    shim = os.path.join(context.build, "bench", "libslow_disk.so")
-    if not os.path.exists(shim):
-        raise Skipped("bench/libslow_disk.so is not built")
+    try:
+        _, shim = payledger.helpers(context.build)
+    except workspace.Failed as error:
+        raise Skipped(str(error)) from error
     system = context.own()
 
     def restart(env):

@@ -21,7 +21,7 @@ static const char usage[] =
     "  --holds        every second payment is a hold, and the next one captures it\n"
     "  --dated S      every payment is dated S seconds back; also times one such balance\n"
     "  --payments N   per round, default 200000\n"
-    "  --rounds N     default 3; the least of them is printed\n"
+    "  --rounds N     without --grow: default 3; the least of them is printed\n"
     "  --grow         instead of the stages: one ledger as it grows to --payments\n"
     "  --per-commit N with --grow: payments of a commit; where left out commits come by the "
     "clock,\n"
@@ -33,6 +33,7 @@ static const char usage[] =
 struct arguments {
     struct micro_options options; /* 0: all of them */
     bool all_ids;
+    bool has_rounds;
     bool grow;
     bool json;
 };
@@ -55,6 +56,17 @@ static enum micro_ids ids_of(const char *text)
         exit(2);
     }
     return strcmp(text, "v7") == 0 ? IDS_V7 : IDS_RANDOM;
+}
+
+/* Rejects what would have no effect. */
+static void arguments_check(const struct arguments *arguments, bool has_operands)
+{
+    const struct micro_options *options = &arguments->options;
+    if (options->accounts == 1 || options->payments == 0 || options->rounds == 0 || has_operands ||
+        (arguments->grow ? arguments->has_rounds : options->per_commit != 0)) {
+        (void)fprintf(stderr, "%s", usage);
+        exit(2);
+    }
 }
 
 static void arguments_read(int argc, char **argv, struct arguments *arguments)
@@ -93,6 +105,7 @@ static void arguments_read(int argc, char **argv, struct arguments *arguments)
             break;
         case 'r':
             options->rounds = (uint32_t)option_number(optarg, 1000);
+            arguments->has_rounds = true;
             break;
         case 'c':
             options->per_commit = option_number(optarg, 1000000000);
@@ -120,10 +133,7 @@ static void arguments_read(int argc, char **argv, struct arguments *arguments)
             exit(2);
         }
     }
-    if (options->accounts == 1 || options->payments == 0 || options->rounds == 0 || optind < argc) {
-        (void)fprintf(stderr, "%s", usage);
-        exit(2);
-    }
+    arguments_check(arguments, optind < argc);
 }
 
 /* The first "model name" of /proc/cpuinfo. */

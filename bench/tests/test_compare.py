@@ -127,7 +127,7 @@ class Reports(unittest.TestCase):
 
 class Workspaces(unittest.TestCase):
     def test_processes_and_the_directory_are_gone_after_close(self):
-        space = workspace.Workspace("/tmp")
+        space = workspace.Workspace(tempfile.gettempdir())
         process = space.spawn("sleeper", "sh", "-c", "sleep 60 & sleep 60")
         deadline = time.monotonic() + 20
         while len(workspace.tree([process.pid])) < 3 and time.monotonic() < deadline:
@@ -141,7 +141,7 @@ class Workspaces(unittest.TestCase):
         self.assertEqual(left, [])
 
     def test_a_program_that_fails_says_what_it_printed(self):
-        space = workspace.Workspace("/tmp")
+        space = workspace.Workspace(tempfile.gettempdir())
         try:
             with self.assertRaisesRegex(workspace.Failed, "because"):
                 space.call("sh", "-c", "echo because >&2; exit 3")
