@@ -54,6 +54,8 @@ def _parser():
                                "little, or in which all was right but late, is done once more")
     matrix_parser.add_argument("--skip-missing", action="store_true",
                                help="leave out cells with faults that this machine does not allow")
+    matrix_parser.add_argument("--part", default="1/1", metavar="K/N",
+                               help="only every Nth cell, from the Kth")
     _common(matrix_parser)
     mutants_parser = commands.add_parser("mutants", help="the suite must go red on each")
     mutants_parser.add_argument("names", nargs="*")
@@ -152,8 +154,10 @@ def matrix(options):
     full = options.budget_s is None
     command = f"jepsen/run matrix --budget {options.budget} --time {options.time:g} " \
               f"--rate {options.rate:g} --round-trip {options.round_trip:g} --seed {seed}"
+    command += f" --part {options.part}" if options.part != "1/1" else ""
+    cells = matrices.matrix_cells(full, seed, options.part)
     course = matrices.Course(options, command, say, full)
-    return close_many(course.run(matrices.matrix_cells(full, seed)), full, course.skipped)
+    return close_many(course.run(cells), full, course.skipped)
 
 
 def soak(options):

@@ -6,6 +6,7 @@ import datetime
 import json
 import os
 import random
+import re
 import time
 
 from . import doctor, nemesis, paths, report, runner, store
@@ -18,9 +19,9 @@ AGAIN_SEED = 500  # how far the seed of a second try is from that of the first
 Cell = collections.namedtuple("Cell", "workload faults nodes window_s pace length",
                               defaults=(nemesis.WINDOW_S, 1, 1))
 
-# For CI: each fault and task there is, and as many cells as the budget allows. At twice the
+# The short matrix: each fault and task, and as many cells as the budget allows. At twice the
 # rate the log is cut, so that who was away or joins has to copy the state.
-CI = [
+SHORT = [
     Cell("transfer", "partition,kill", 3, pace=2),
     Cell("holds", "tasks", 3, pace=2),
     Cell("authority", "partition,kill", 3),
@@ -185,8 +186,15 @@ def write(path, data):
         json.dump(data, file, indent=1, default=str)
 
 
-def matrix_cells(full, seed):
-    return [(cell, seed * 1000 + at) for at, cell in enumerate(FULL if full else CI)]
+def matrix_cells(full, seed, part="1/1"):
+    """`part` is "K/N": every Nth cell from the Kth, with the seeds that they have in the whole."""
+    cells = [(cell, seed * 1000 + at) for at, cell in enumerate(FULL if full else SHORT)]
+    found = re.fullmatch("([0-9]+)/([0-9]+)", part)
+    if not found or not 1 <= int(found[1]) <= int(found[2]) <= len(cells):
+        raise ValueError(f"--part {part}: must be K/N, with 1 <= K <= N <= {len(cells)}")
+    if full and int(found[2]) > 1:
+        raise ValueError("--part does not apply to a full matrix, whose totals need every cell")
+    return cells[int(found[1]) - 1::int(found[2])]
 
 
 def soak_cells(seed):

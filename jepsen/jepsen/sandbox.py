@@ -5,6 +5,7 @@ The outer process makes a scratch directory, starts the same command again insid
 looks for anything left behind.
 """
 
+import contextlib
 import glob
 import os
 import shutil
@@ -39,6 +40,9 @@ def enter(arguments):
     if os.geteuid() != 0:
         print("jepsen: needs root, for namespaces of its own", file=sys.stderr)
         return 255
+    if f"{os.path.realpath(tempfile.gettempdir())}/".startswith("/run/"):
+        print("jepsen: TMPDIR cannot be under /run, which the namespaces hide", file=sys.stderr)
+        return 254
     child, told = None, []
 
     def end(number, _):
@@ -51,7 +55,7 @@ def enter(arguments):
             child.kill()
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGALRM):
         signal.signal(number, end)
-    directory = tempfile.mkdtemp(prefix=PREFIX, dir="/tmp")
+    directory = tempfile.mkdtemp(prefix=PREFIX)
     _remove_stale(directory)
     links = set(os.listdir("/sys/class/net"))
     if not told:
@@ -71,11 +75,12 @@ def enter(arguments):
 
 def _remove_stale(own):
     """Directories of commands that were killed and could not remove them."""
-    for directory in glob.glob(f"/tmp/{PREFIX}*"):
-        # Young ones may be about to be used.
-        if directory != own and time.time() - os.path.getmtime(directory) > 60 \
-                and not list(_leftovers(directory, set(os.listdir("/sys/class/net")))):
-            shutil.rmtree(directory, ignore_errors=True)
+    for directory in glob.glob(f"{glob.escape(os.path.dirname(own))}/{PREFIX}*"):
+        with contextlib.suppress(FileNotFoundError):  # its command has just ended
+            # Young ones may be about to be used.
+            if directory != own and time.time() - os.path.getmtime(directory) > 60 \
+                    and not list(_leftovers(directory, set(os.listdir("/sys/class/net")))):
+                shutil.rmtree(directory, ignore_errors=True)
 
 
 def prepare():

@@ -35,7 +35,7 @@ class Classification(unittest.TestCase):
 
 class Writing(unittest.TestCase):
     def setUp(self):
-        self.folder = tempfile.TemporaryDirectory(dir="/tmp")
+        self.folder = tempfile.TemporaryDirectory()
         self.addCleanup(self.folder.cleanup)
         self.path = os.path.join(self.folder.name, "run")
 

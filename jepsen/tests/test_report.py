@@ -19,7 +19,7 @@ from test_checkers import old_read  # noqa: E402
 
 class Reports(unittest.TestCase):
     def setUp(self):
-        folder = tempfile.TemporaryDirectory(dir="/tmp")
+        folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.path = folder.name
 
@@ -83,8 +83,14 @@ class Reports(unittest.TestCase):
         self.assertFalse(matrix.may_run_again({"valid": False, "only_slow": False}))
         self.assertFalse(matrix.may_run_again({"valid": True, "only_slow": False}))
 
-    def test_ci_has_each_fault(self):
-        named = {name for cell in matrix.CI for name in cell.faults.split(",")}
+    def test_the_parts_of_a_matrix_have_each_cell_once(self):
+        parts = [matrix.matrix_cells(False, 7, f"{number}/3") for number in (1, 2, 3)]
+        self.assertCountEqual(sum(parts, []), matrix.matrix_cells(False, 7))
+        for full, part in ((False, "0/2"), (False, "3/2"), (False, "1"), (True, "1/2")):
+            self.assertRaises(ValueError, matrix.matrix_cells, full, 7, part)
+
+    def test_the_short_matrix_has_each_fault(self):
+        named = {name for cell in matrix.SHORT for name in cell.faults.split(",")}
         self.assertEqual(named, {*faults.PLANS, "tasks"})
 
     def checking_s(self, operations):

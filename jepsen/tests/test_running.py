@@ -236,7 +236,7 @@ class Commands(unittest.TestCase):
                 cli.budget_seconds(bad)
 
     def test_cells_of_the_matrix_exist(self):
-        for workload, names, nodes, *_ in matrix.CI + matrix.FULL:
+        for workload, names, nodes, *_ in matrix.SHORT + matrix.FULL:
             self.assertIn(workload, WORKLOADS)
             self.assertIn(nodes, (3, 5))
             runner.known_faults([n for n in names.split(",") if n != "none"])

@@ -13,7 +13,7 @@ from jepsen import store  # noqa: E402
 
 class Store(unittest.TestCase):
     def test_the_newest_of_each_kind_and_the_young_stay(self):
-        with tempfile.TemporaryDirectory(dir="/tmp") as base:
+        with tempfile.TemporaryDirectory() as base:
             old = time.time() - 2 * store.YOUNG_S
             for number in range(2 * store.KEPT + 20):
                 directory = os.path.join(base, f"name{number % 3}", f"20260101T{number:06d}.000Z")
