@@ -6,6 +6,7 @@
  */
 #include "consensus/raft/failover.h"
 
+#include "base/mutant.h"
 #include "consensus/raft/internal.h"
 
 static raft_time now_of(const struct consensus *consensus)
@@ -43,7 +44,7 @@ void consensus_leader_gone(struct consensus *consensus, uint32_t peer)
     struct failover *failover = &consensus->failover;
     const struct guard *guard = &consensus->guard;
     if (failover->gone || consensus_number(guard->heard_leader) != peer ||
-        guard->heard_term != consensus_term(consensus)) {
+        guard->heard_term != consensus_term(consensus) || MUTANT("dead-leader-awaited")) {
         return;
     }
     failover->gone = true;

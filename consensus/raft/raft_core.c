@@ -350,7 +350,8 @@ static void consensus_configure_raft(struct consensus *consensus,
     struct raft *raft = consensus->raft;
     /* The heartbeat is also raft's tick; it first, since the election timeout is judged by it. */
     raft_set_heartbeat_timeout(raft, options->heartbeat_ms);
-    raft_set_election_timeout(raft, options->election_timeout_ms);
+    raft_set_election_timeout(raft,
+                              options->election_timeout_ms * (MUTANT("election-late") ? 3 : 1));
     /* A node that was cut off must not depose a leader when it returns. */
     raft_set_pre_vote(raft, true);
     /* With a threshold a node may win an election and fail half-way into leading, after which the

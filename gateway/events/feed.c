@@ -11,6 +11,7 @@
 #include "gateway/events/feed.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "base/system/process.h"
 #include "gateway/events/feed_share.h"
 #include "gateway/events/feed_write.h"
@@ -374,13 +375,20 @@ static bool feed_read(const struct turn *turn, struct feed *feed)
     return true;
 }
 
+/* A subscriber that is behind must not read on with a key that may have been revoked. */
+static bool may_read(const struct gateway_backend *backend)
+{
+    return backend->access == NULL || !backend->access(backend->data).is_outdated ||
+           MUTANT("cut-off-events-flow");
+}
+
 /* Round and round, until nobody gets on or the time is over: the next turn goes on from there. */
 static void feeds_read(const struct turn *turn, uint64_t end_ns)
 {
     struct gateway_worker *worker = turn->worker;
     struct list *feeds = turn_feeds(turn);
     uint64_t stuck_seq = SEQ_MAX; /* what is behind it can't be read at the moment */
-    uint32_t left = worker->feeds_count;
+    uint32_t left = may_read(&worker->options->backend) ? worker->feeds_count : 0;
     while (left-- > 0 && !list_empty(feeds)) {
         struct list *node = list_pop(feeds);
         struct feed *feed = CONTAINER_OF(node, struct feed, turn);

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/mutant.h"
 #include "base/system/clock.h"
 #include "base/system/log.h"
 #include "gateway/events/feed.h"
@@ -386,6 +387,7 @@ static bool request_submit(struct exchange *exchange, struct call *call)
     call->share = login_share(session);
     call->deadline_ns =
         clock_monotonic_ns(options->clock) + (uint64_t)options->request_timeout_ms * 1000000;
+    call->deadline_ns += MUTANT("request-timeout-late") ? 1000000000 : 0;
     exchange->open++;
     window_take(session, call);
     list_push(&worker->waiting, &call->waiting);

@@ -5,6 +5,7 @@
 #include "gateway/session/login.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "base/system/clock.h"
 #include "gateway/methods/method.h"
 #include "gateway/session/rate.h"
@@ -16,7 +17,9 @@
 
 static bool is_past(const struct session *session, int64_t until_ns)
 {
-    return until_ns != INT64_MAX && clock_wall_ns(session->worker->options->clock) >= until_ns;
+    const int64_t grace_ns = MUTANT("key-expires-late") ? 1000000000 : 0;
+    return until_ns != INT64_MAX &&
+           clock_wall_ns(session->worker->options->clock) - grace_ns >= until_ns;
 }
 
 static bool login_good(const struct session *session)

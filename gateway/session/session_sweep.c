@@ -6,6 +6,7 @@
 #include "gateway/session/session.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 
 static bool session_stalled(struct session *session)
 {
@@ -24,7 +25,8 @@ static bool guest_sweep(struct session *session)
 {
     const struct gateway_worker *worker = session->worker;
     if (!session_is_guest(session) ||
-        worker->now_ms - session->guest_ms < worker->times->login_ms) {
+        worker->now_ms - session->guest_ms <
+            worker->times->login_ms + (MUTANT("login-awaited-longer") ? 1000U : 0U)) {
         return false;
     }
     session_end(session, WEBSOCKET_POLICY,
@@ -51,7 +53,8 @@ static void http_sweep(struct session *session)
         }
         return;
     }
-    if (age_ms >= (http_in_body(session->http) ? times->body_ms : times->open_ms)) {
+    if (age_ms >= (http_in_body(session->http) ? times->body_ms : times->open_ms) +
+                      (MUTANT("request-awaited-longer") ? 1000U : 0U)) {
         session_refuse(session, 408, "timed out reading the request\n");
     }
 }

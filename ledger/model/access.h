@@ -155,7 +155,8 @@ struct access_rules {
 /* Of the ledger, as it was applied last. */
 struct access {
     bool closed;          /* nobody may do anything without a key */
-    uint64_t changed_seq; /* grows with each change of this, a user or a key */
+    bool is_outdated;     /* set by a node that may have missed revocations: it serves no reads */
+    uint64_t changed_seq; /* grows with each change of `closed`, a user or a key */
 };
 
 #endif

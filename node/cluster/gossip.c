@@ -7,6 +7,7 @@
 #include "node/request/request.h"
 #include "node/transfer/transfer.h"
 
+#include "base/mutant.h"
 #include "base/net/address.h"
 #include "base/system/log.h"
 #include "ledger/model/level.h"
@@ -22,8 +23,13 @@ static const char *const PART = "gossip";
 #define PLACE_TURN_NS  ((uint64_t)3 * PEER_CONNECT_MS * 1000000)
 #define PLACE_FIRST_NS (PLACE_TURN_NS / 6)
 
+/* Reads end within 10 s without a quorum. This leaves time for the next look, and for a late one.
+ */
+enum { ALONE_MS = 10000 - 2 * STATUS_PERIOD_MS };
+
 struct gossip {
     struct lag lag;
+    uint64_t informed_ns; /* when it started, or last had news from a quorum with a leader */
     uint64_t leaderless_since_ns; /* 0: there is a leader */
     uint64_t leaderless_at_ns;    /* the next log line about that */
     struct problems problems;
@@ -484,6 +490,38 @@ static void silent_peers(const struct node *node, uint64_t now_ns, char *text, s
     }
 }
 
+/* The latest time since which enough peers for a quorum have been heard; 0: never. */
+static uint64_t quorum_heard_ns(const struct node *node, uint64_t now_ns)
+{
+    const uint32_t needed = node_voters(node) / 2;
+    uint64_t latest_ns = needed == 0 ? now_ns : 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const uint64_t since_ns = node->peers[i].heard_at_ns;
+        uint32_t heard = 0;
+        for (uint32_t j = 0; j < node->peers_count; j++) {
+            heard += !node->peers[j].is_guest && node->peers[j].heard_at_ns >= since_ns;
+        }
+        latest_ns = heard >= needed && since_ns > latest_ns ? since_ns : latest_ns;
+    }
+    return latest_ns;
+}
+
+/* Raft gives up a leader only some election timeouts after a partition. That time counts too. */
+static void alone_watch(struct node *node, uint64_t now_ns)
+{
+    struct gossip *gossip = node->gossip;
+    if (gossip->informed_ns == 0) {
+        gossip->informed_ns = now_ns;
+    } else if (node->leader != 0) {
+        const uint64_t heard_ns =
+            MUTANT("cut-off-noticed-late") ? now_ns : quorum_heard_ns(node, now_ns);
+        gossip->informed_ns = heard_ns > gossip->informed_ns ? heard_ns : gossip->informed_ns;
+    }
+    const uint64_t limit_ms = MUTANT("cut-off-reads-last") ? 50000 : ALONE_MS;
+    atomic_store(&node->admission.alone,
+                 node->leader == 0 && now_ns >= gossip->informed_ns + limit_ms * 1000000);
+}
+
 /* A cluster that can not elect stands still: its log must say so, and who is missing. */
 static void leader_watch(struct node *node, uint64_t now_ns)
 {
@@ -496,7 +534,6 @@ static void leader_watch(struct node *node, uint64_t now_ns)
         }
         node->gossip->leaderless_since_ns = 0;
         node->gossip->leaderless_at_ns = 0;
-        atomic_store(&node->admission.alone, false);
         return;
     }
     if (node->gossip->leaderless_since_ns == 0) {
@@ -507,7 +544,6 @@ static void leader_watch(struct node *node, uint64_t now_ns)
     if (now_ns < node->gossip->leaderless_at_ns) {
         return;
     }
-    atomic_store(&node->admission.alone, true);
     node->gossip->leaderless_at_ns = now_ns + LEADERLESS_LOG_NS;
     const uint32_t leader = leader_heard(node, now_ns);
     if (leader != 0) {
@@ -534,6 +570,7 @@ void gossip_tick(struct node *node, uint64_t now_ns)
     status_send(node, now_ns);
     clocks_look(node, now_ns);
     core_level_look(node);
+    alone_watch(node, now_ns);
     leader_watch(node, now_ns);
     forward_look(node, now_ns);
     handover_look(node, now_ns);

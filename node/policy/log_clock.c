@@ -68,9 +68,10 @@ bool clock_majority(const int64_t *offsets_ns, uint32_t count, uint32_t voters, 
     memcpy(sorted, offsets_ns, count * sizeof(sorted[0]));
     qsort(sorted, count, sizeof(sorted[0]), compare_offsets);
     const uint32_t majority = MUTANT("clock-of-one") ? 1 : voters / 2 + 1;
+    const int64_t group_ns = MUTANT("clock-group-wide") ? 2 * GROUP_NS : GROUP_NS;
     for (uint32_t first = 0; first + majority <= count; first++) {
         uint32_t size = 0;
-        while (first + size < count && sorted[first + size] - sorted[first] <= GROUP_NS) {
+        while (first + size < count && sorted[first + size] - sorted[first] <= group_ns) {
             size++;
         }
         if (size >= majority) {

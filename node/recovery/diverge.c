@@ -8,6 +8,7 @@
 #include "node/recovery/recovery.h"
 #include "node/request/request.h"
 
+#include "base/mutant.h"
 #include "base/system/log.h"
 
 static const char *const PART = "diverge";
@@ -68,6 +69,9 @@ void diverge_give_up(struct node *node)
 /* The ledger thread commits only what Raft has flushed, and `missing` needs every record. */
 static void repair_try(struct node *node, bool last)
 {
+    if (!last && MUTANT("outvoted-lingers")) {
+        return;
+    }
     if (last || consensus_last_stored(node->consensus) >= consensus_last_applied(node->consensus)) {
         diverge_give_up(node);
         node_restart(node);

@@ -381,7 +381,8 @@ void fence_tick(struct node *node, uint64_t now_ns)
     struct fence *fence = node->fence;
     fence->pays = is_paying(node, now_ns);
     consensus_set_paying(node->consensus, fence->pays);
-    if (fence->last_ms - fence->first_ms < RIVAL_LASTS_MS || MUTANT("never-yields")) {
+    const uint64_t lasts_ms = MUTANT("yields-late") ? 11000 : RIVAL_LASTS_MS;
+    if (fence->last_ms - fence->first_ms < lasts_ms || MUTANT("never-yields")) {
         return;
     }
     if (fence->keeps_ledger && !fence->pays) {

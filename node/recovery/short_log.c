@@ -354,7 +354,10 @@ static struct safe_end newest_judge(struct node *node, uint64_t now_ns)
 static uint64_t wait_ms(const struct node *node)
 {
     const struct short_log *state = node->short_log;
-    const uint64_t seconds = node->config->peer_wait_seconds;
+    const uint64_t seconds = MUTANT("peer-wait-short")     ? 55
+                             : MUTANT("peer-wait-long")    ? 65
+                             : MUTANT("endless-wait-ends") ? RAFT_PEER_WAIT_SECONDS
+                                                           : node->config->peer_wait_seconds;
     if (state->is_torn || state->awaits_copy ||
         (state->stop == LAST_STOP_MACHINE && seconds == 0)) {
         return UINT64_MAX;

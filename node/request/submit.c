@@ -148,7 +148,7 @@ static uint32_t call_cost(const struct call *call)
 static bool read_refused(struct node *node, const struct call *call)
 {
     return call->kind != CALL_EXECUTE && call->read_mode != READ_LINEARIZABLE &&
-           atomic_load(&node->admission.alone) && node_access(node).closed;
+           node_access(node).is_outdated;
 }
 
 /* Simulations that wait for a seq must leave room for the bytes of real payments. */

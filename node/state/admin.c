@@ -55,6 +55,7 @@ struct access node_access(void *data)
     struct access access = ledger_access(node->ledger);
     /* Both only grow, so that each change of either changes the sum. */
     access.changed_seq += atomic_load(&node->admin.changes);
+    access.is_outdated = access.closed && atomic_load(&node->admission.alone);
     return access;
 }
 

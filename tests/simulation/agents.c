@@ -177,6 +177,17 @@ void agents_change(struct operation *operation, struct dice *dice)
 
 struct model_command agents_command(const struct command *logged)
 {
+    if (logged->kind == COMMAND_ACCESS_SET) {
+        return (struct model_command){.kind = logged->kind,
+                                      .sender = (int)logged->sender.user,
+                                      .sender_key = (uint32_t)logged->sender.key,
+                                      .change.closed = logged->access_set.closed};
+    }
+    if (logged->kind == COMMAND_USER_CREATE && !hired) { /* the administrator of deadlines.c */
+        return (struct model_command){
+            .kind = logged->kind,
+            .change = {.has_role = true, .role = ROLE_ADMIN, .has_key = true}};
+    }
     if (logged->kind == COMMAND_USER_CREATE) {
         return (struct model_command){.kind = logged->kind,
                                       .change = {.has_role = true,

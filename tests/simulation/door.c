@@ -16,6 +16,9 @@
 #include <string.h>
 
 static struct session *sessions[PROCESSES_MAX];
+static char call_reply[512]; /* the start of the reply to door_call() */
+
+#define CALL_HEAD "{\"jsonrpc\":\"2.0\",\"id\":\"call\","
 
 static uint64_t door_delay(void)
 {
@@ -46,6 +49,10 @@ void session_reply(struct session *session, struct text json)
     struct process *process = process_current;
     assert(sessions[process->place] == session);
     if (process->is_apart) {
+        return;
+    }
+    if (json.size > strlen(CALL_HEAD) && memcmp(json.data, CALL_HEAD, strlen(CALL_HEAD)) == 0) {
+        (void)snprintf(call_reply, sizeof(call_reply), "%.*s", (int)json.size, json.data);
         return;
     }
     struct written *reply = malloc(sizeof(*reply) + json.size + 1);
@@ -180,6 +187,7 @@ struct request {
     struct process *process;
     uint32_t life;
     struct sender sender;
+    enum role role;
     char *text;
 };
 
@@ -189,7 +197,8 @@ static void request_run(void *data)
     struct session *session = sessions[request->process->place];
     session->login.given = request->sender.user != 0;
     session->login.found = true;
-    session->login.who = (struct login){.sender = request->sender, .until_ns = INT64_MAX};
+    session->login.who =
+        (struct login){.sender = request->sender, .role = request->role, .until_ns = INT64_MAX};
     session->order.newest = NULL; /* the clients share the session, but not their order */
     exchange_begin(session, text_of(request->text));
 }
@@ -224,6 +233,24 @@ void door_send_apart(struct process *process, const char *method, const char *pa
     if (process->is_apart && process_serves(process)) {
         process_enter(process, request_run, &(struct request){.process = process, .text = text});
     }
+}
+
+const char *door_call(struct process *process, struct sender sender, const char *method,
+                      const char *params)
+{
+    char text[512];
+    (void)snprintf(text, sizeof(text), CALL_HEAD "\"method\":\"%s\",\"params\":%s}", method,
+                   params);
+    struct request request = {
+        .process = process, .sender = sender, .role = ROLE_ADMIN, .text = text};
+    call_reply[0] = '\0';
+    process_enter(process, request_run, &request);
+    for (const uint64_t end_ns = world.now_ns + 60 * SECONDS; call_reply[0] == '\0';) {
+        if (world.now_ns > end_ns || !world_step()) {
+            world_fail("node %u does not reply to %s", process->id, method);
+        }
+    }
+    return call_reply;
 }
 
 void door_process_up(struct process *process)

@@ -14,5 +14,9 @@ void door_process_down(struct process *process);
 void door_send_as(struct process *process, struct sender sender, const char *text);
 /* The clients do not reach a process that is apart. This does, and counts a success in `served`. */
 void door_send_apart(struct process *process, const char *method, const char *params);
+/* Sends a request as an administrator or nobody, and runs until the reply. The next call
+ * overwrites that text. */
+const char *door_call(struct process *process, struct sender sender, const char *method,
+                      const char *params);
 
 #endif

@@ -4,6 +4,7 @@
 #include "tests/simulation/approvals.h"
 #include "tests/simulation/backup.h"
 #include "tests/simulation/clients.h"
+#include "tests/simulation/deadlines.h"
 #include "tests/simulation/failovers.h"
 #include "tests/simulation/forks.h"
 #include "tests/simulation/joins.h"
@@ -403,6 +404,12 @@ static const struct scenario {
                  {"deep-pipeline", 3, failovers_deep_pipeline},
                  {"dead-leader", 3, failovers_dead_leader},
                  {"false-alarms", 3, failovers_false_alarms},
+                 {"dead-machine", 3, deadlines_dead_machine},
+                 {"peer-wait", 3, deadlines_peer_wait},
+                 {"cut-off-reads", 3, deadlines_cut_off_reads},
+                 {"request-timeout", 3, deadlines_request_timeout},
+                 {"fast-clocks", 5, deadlines_fast_clocks},
+                 {"outvoted-leader", 3, deadlines_outvoted_leader},
                  {"new-disk", 3, new_disk}};
 
 static const struct scenario *scenario_of(const char *name)

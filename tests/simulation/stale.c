@@ -23,7 +23,7 @@ struct raw_row {
 };
 
 static struct {
-    bool begun, ended;
+    bool begun, ended, aims_at_leaders;
     struct dice dice;
     enum phase phase;
     uint64_t at_ns; /* the phase acts from then on */
@@ -42,6 +42,11 @@ static struct {
 bool stale_begun(void)
 {
     return stale.begun;
+}
+
+void stale_aim_at_leaders(void)
+{
+    stale.aims_at_leaders = true;
 }
 
 bool stale_is(const struct process *process)
@@ -201,7 +206,8 @@ static struct raw_row *change_choose(void)
 static void scrub_run(void *data)
 {
     (void)data;
-    if (stale.phase == PHASE_STALE && world.now_ns >= stale.at_ns) {
+    if (stale.phase == PHASE_STALE && world.now_ns >= stale.at_ns &&
+        !(stale.aims_at_leaders && stale_has_diverged())) {
         process_end(stale.victim, DEATH_KILL);
         process_start_after(stale.victim, 0);
     }
@@ -241,7 +247,7 @@ static void inject(struct process *process, struct ledger *ledger)
 static void absence_run(void *data)
 {
     (void)data;
-    const bool happens = !stale.ended && dice_chance(&stale.dice, 50);
+    const bool happens = !stale.ended && !stale.aims_at_leaders && dice_chance(&stale.dice, 50);
     const uint64_t first = dice_below(&stale.dice, processes_count / 2 + 1);
     for (uint32_t i = 0; happens && i < processes_count / 2; i++) {
         struct process *away = &processes[(stale.victim->place + 1 + first + i) % processes_count];
@@ -258,7 +264,9 @@ void stale_step(struct process *process)
         return;
     }
     if (stale.phase == PHASE_REMEMBER) {
-        const bool chosen = dice_chance(&stale.dice, process == process_leader() ? 60 : 10);
+        const uint32_t follower_percent = stale.aims_at_leaders ? 0 : 10;
+        const bool chosen =
+            dice_chance(&stale.dice, process == process_leader() ? 60 : follower_percent);
         if (chosen && ledger_begin(ledger) == STATUS_OK) {
             stale.victim = process;
             stale.old_count = 0;

@@ -11,6 +11,8 @@
 /* Before the nodes start. */
 void stale_begin(const char *root);
 bool stale_begun(void);
+/* Only leaders get stale rows, no node is absent, and no scrub precedes the outvoting. */
+void stale_aim_at_leaders(void);
 /* Injects no more rows, and runs until the last one is repaired. */
 void stale_end(void);
 

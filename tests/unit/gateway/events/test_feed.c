@@ -183,6 +183,30 @@ static void who_is_in_doubt_tells_nothing(void **state)
     peer_close(&peer);
 }
 
+static _Atomic bool outdated;
+
+static struct access outdated_access(void *data)
+{
+    (void)data;
+    return (struct access){.is_outdated = atomic_load(&outdated)};
+}
+
+/* The simulator's scenario cut-off-reads checks when a node's keys count as outdated. */
+static void a_node_with_outdated_keys_sends_no_events(void **state)
+{
+    (void)state;
+    rig->options.backend.access = outdated_access;
+    atomic_store(&outdated, true);
+    rig_start(rig);
+    peer_open_websocket(&peer, rig->port, NULL);
+    subscribe(1, "\"from\":0");
+    expect("\"subscription\":1");
+    assert_false(peer_reply(&peer, NOTHING_MS));
+    atomic_store(&outdated, false);
+    expect("{\"subscription\":1,\"cursor\":\"1-");
+    peer_close(&peer);
+}
+
 static _Atomic uint64_t leap_ns; /* with each look at the clock */
 static _Atomic uint64_t ahead_ns;
 
@@ -400,6 +424,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(events_are_pushed_to_those_who_want_them, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(who_is_in_doubt_tells_nothing, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_node_with_outdated_keys_sends_no_events, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(who_is_left_when_the_turn_ends_misses_nothing, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(the_end_of_the_node_is_told, set_up, tear_down),
