@@ -31,15 +31,6 @@ if(PAYLEDGER_SANITIZE)
         list(REMOVE_ITEM PAYLEDGER_WARNINGS -Wnull-dereference)
     endif()
 endif()
-# A debug build links 300 test programs, which gold does in two thirds of the time. lld is faster
-# still, but its --wrap also redirects the calls within one object file.
-if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT PAYLEDGER_FUZZ AND NOT CMAKE_CROSSCOMPILING)
-    include(CheckLinkerFlag)
-    check_linker_flag(C -fuse-ld=gold PAYLEDGER_HAS_GOLD)
-    if(PAYLEDGER_HAS_GOLD)
-        add_link_options(-fuse-ld=gold)
-    endif()
-endif()
 if(PAYLEDGER_FUZZ)
     # The fuzzer sees which branches of the libraries an input reaches.
     add_compile_options(-fsanitize=fuzzer-no-link)

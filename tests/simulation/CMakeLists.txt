@@ -4,16 +4,11 @@ file(GLOB simulation_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 find_library(RAFT_STATIC NAMES libraft.a HINTS ${RAFT_LIBDIR} REQUIRED)
 find_library(LMDB_STATIC NAMES liblmdb.a REQUIRED)
 
-set(model_sources found model model_approval model_batch model_checks model_credit model_dates
-    model_erasure model_extras model_follow model_grants model_operator model_properties model_real
-    model_rules model_same model_sight model_users office)
-list(TRANSFORM model_sources REPLACE ".+" "${CMAKE_SOURCE_DIR}/tests/support/\\0.c")
-add_executable(payledger-sim ${simulation_sources} ${model_sources})
-target_compile_options(payledger-sim PRIVATE ${PAYLEDGER_TEST_WARNINGS})
+add_executable(payledger-sim ${simulation_sources})
+target_compile_options(payledger-sim PRIVATE -O1)
 # Whole: the linker comes here before the first call of LMDB, and would take the shared one instead.
-target_link_libraries(payledger-sim PRIVATE
-                      pl_node ${RAFT_STATIC} $<LINK_LIBRARY:WHOLE_ARCHIVE,${LMDB_STATIC}>
-                      ${CMOCKA_LIBRARY})
+target_link_libraries(payledger-sim PRIVATE pl_support pl_node ${RAFT_STATIC}
+                      $<LINK_LIBRARY:WHOLE_ARCHIVE,${LMDB_STATIC}>)
 foreach(symbol open close pwrite writev fdatasync fsync unlink statvfs fail_stop random_bytes
         log_write consensus_format process_boot_id log_abandon_look log_abandon datadir_new_life)
     target_link_options(payledger-sim PRIVATE "LINKER:--wrap=${symbol}")
