@@ -193,7 +193,7 @@ class Case(unittest.TestCase):
         self.client, self.nodes = ledger.client, ledger.url
 
     def new_cluster(self, nodes=3, prepare=Cluster.format, **options):
-        cluster = Cluster(BUILD, nodes=nodes, **options)
+        cluster = Cluster(BUILD, nodes=nodes, stable_leader=True, **options)
         self.addCleanup(cluster.close)
         prepare(cluster)
         cluster.start()

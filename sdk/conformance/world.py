@@ -144,9 +144,9 @@ class Ledger:
         self.lock = asyncio.Lock()
 
     @classmethod
-    async def start(cls, build, **options):
+    async def start(cls, build, stable_leader=True, **options):
         async with cls.starting:
-            cluster = Cluster(build, **options)
+            cluster = Cluster(build, stable_leader=stable_leader, **options)
             await asyncio.to_thread(cluster.format)
             cluster.start()
             await cluster.wait_leader()
@@ -199,8 +199,9 @@ class World:
             self.made[name] = asyncio.ensure_future(make())
         return await asyncio.shield(self.made[name])
 
-    async def ledger(self):
-        return await self.once("ledger", lambda: Ledger.start(self.build))
+    async def ledger(self, stable_leader):
+        return await self.once(("ledger", stable_leader),
+                               lambda: Ledger.start(self.build, stable_leader))
 
     async def command(self, language):
         """The command of a compiled driver, which is built on first use."""
@@ -342,7 +343,7 @@ class Trial:
 
     async def begin(self, real_timeouts):
         value(await self.driver.send("stretch", factor=1 if real_timeouts else ATTEMPT_FACTOR))
-        self.ledger = await self.world.ledger()
+        self.ledger = await self.world.ledger(stable_leader=not real_timeouts)
         await self.open_accounts(self.ledger)
 
     async def open_accounts(self, ledger):
