@@ -17,6 +17,8 @@ from payledger import _flight
 
 ASYNC = sys.argv[1] == "async"
 ATTEMPT_SECONDS = _flight.ATTEMPT_SECONDS
+# With PYTHONUNBUFFERED, sys.stdout drops the rest of a write that a stop signal cuts short.
+output = open(sys.stdout.fileno(), "w", encoding="utf-8", closefd=False)
 clients, tagged, retries, warnings = {}, {}, [], []
 
 
@@ -127,7 +129,7 @@ class Commands:
 
 async def answer(number, op, **arguments):
     found = await outcome(lambda: getattr(Commands, op)(**arguments))
-    print(payledger.dumps({"number": number, **found}), flush=True)
+    print(payledger.dumps({"number": number, **found}), file=output, flush=True)
 
 
 async def main():
