@@ -39,7 +39,7 @@ class Supervisor(unittest.IsolatedAsyncioTestCase):
             await asyncio.sleep(0)
         self.assertFalse(self.node.alive)
         self.cluster.kill(self.node, "kill")
-        self.assertTrue(await self.cluster.gone(self.node))
+        self.assertTrue(await self.cluster.gone(self.node, 30))
         self.assertEqual([(value["signal"], value["cause"]) for value in self.exits], [(9, "kill")])
 
     async def test_a_kill_right_after_a_release_starts_nothing(self):
