@@ -15,8 +15,12 @@ def positive(text: str) -> int:
     return int(text)
 
 
+def absolute(path: str) -> str:
+    return os.path.abspath(path)
+
+
 def add_build(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--build", type=os.path.abspath, default=str(PROFILED), metavar="DIR",
+    parser.add_argument("--build", type=absolute, default=str(PROFILED), metavar="DIR",
                         help="the programs to measure (default: build/profiled)")
 
 
