@@ -44,7 +44,8 @@ static void follower_note(const struct model *model, const struct model_command 
     kept->has_one_payee = first->has_one_payee;
     kept->use_expiring = first->use_expiring;
     kept->last_leg = first->last_leg;
-    kept->accounts = fits ? first->accounts : 0;
+    const bool only_last = first->use_expiring && first->legs_count == 1;
+    kept->accounts = !fits ? 0 : only_last ? first->last_leg : first->accounts;
     kept->legs_count = fits ? first->legs_count : 0;
 }
 
@@ -80,15 +81,15 @@ void model_sight_note(struct model *model, const struct model_command *command)
 void model_sight_legs(struct model *model, const struct model_payment *whole, bool only_last)
 {
     struct model_record *kept = &model->records[whole->id];
+    /* The credit that would have paid gives sight of a refusal too, although it is not shown. */
+    for (uint32_t i = 0; whole->original == 0 && i < whole->legs_count; i++) {
+        kept->accounts |= (uint64_t)1 << whole->legs[i].debit;
+    }
     if (only_last) {
-        kept->accounts = kept->last_leg;
         kept->legs_count = kept->legs_count > 0 ? 1 : 0;
     } else if (whole->original == 0) {
         kept->legs_count = whole->legs_count;
         kept->has_one_payer = whole->legs_count == 1;
-        for (uint32_t i = 0; i < whole->legs_count; i++) {
-            kept->accounts |= (uint64_t)1 << whole->legs[i].debit;
-        }
     }
 }
 
