@@ -6,7 +6,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 45
     # The tests create network namespaces and mount file systems. The upgrade tests build earlier
     # releases from the history. The format check and the linters are those of Debian 12.
     # A container's own files are on overlayfs, which nodes do not support, so /tmp is a volume.

@@ -1,7 +1,8 @@
 name: Release tests
 on:
   schedule:
-    - cron: "17 2 * * 6"
+    # Twice a week, because GitHub drops a cache that was not used for seven days.
+    - cron: "17 2 * * 3,6"
   workflow_dispatch:
 permissions:
   contents: read
@@ -45,11 +46,23 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
+      # Earlier results keep a failure listed, and bring back its seed once the code has changed.
+      - uses: actions/cache/restore@v4
+        with:
+          path: build/test-results
+          key: results-${{ matrix.part }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: results-${{ matrix.part }}-
       - run: scripts/test --release ${{ matrix.part }}
+      - if: always()
+        uses: actions/cache/save@v4
+        with:
+          path: build/test-results
+          key: results-${{ matrix.part }}-${{ github.run_id }}-${{ github.run_attempt }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
           name: logs-${{ matrix.part }}
           path: |
             build/test-logs
+            build/test-results
             build/fuzz/runs
