@@ -385,9 +385,8 @@ static bool request_submit(struct exchange *exchange, struct call *call)
     }
     call->worker = worker;
     call->share = login_share(session);
-    call->deadline_ns =
-        clock_monotonic_ns(options->clock) + (uint64_t)options->request_timeout_ms * 1000000;
-    call->deadline_ns += MUTANT("request-timeout-late") ? 1000000000 : 0;
+    const uint64_t timeout_ms = MUTANT("request-timeout-late") ? 6000 : options->request_timeout_ms;
+    call->deadline_ns = clock_monotonic_ns(options->clock) + timeout_ms * 1000000;
     exchange->open++;
     window_take(session, call);
     list_push(&worker->waiting, &call->waiting);
