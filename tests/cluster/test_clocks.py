@@ -68,7 +68,7 @@ async def a_wrong_clock_does_not_matter_where_it_leads(run):
     assert abs(await ahead_s(client, book, account) - 300 * DAY_S) < 5
 
 
-@case(90)
+@case(90, real_timeouts=False)
 async def machines_without_a_battery_start_in_1970(run):
     """One of them, and after a power cut all: no certificate has begun there."""
     cluster = run.cluster()

@@ -38,7 +38,7 @@ async def answers(run, cluster, number, account, amount):
     assert await posted(client, account, stale=True) == amount
 
 
-@case(90)
+@case(90, real_timeouts=False)
 async def a_damaged_row_is_fetched_anew(run):
     cluster, book, account = await filled(run)
     victim = await cluster.follower()

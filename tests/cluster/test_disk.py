@@ -151,7 +151,7 @@ async def other_leads(cluster, victim):
     return await cluster.leader() not in (None, victim)
 
 
-@case()
+@case(real_timeouts=False)
 async def where_all_are_short_of_space_payments_are_refused(run):
     """storage_full comes early and is not recorded; every node stays ready for reads."""
     cluster = run.cluster(top="disk_reserve_mb = 1048576")

@@ -55,7 +55,7 @@ async def open_segments_are_repaired_after_a_crash(run):
     assert all(REPAIRED in cluster.log_text(number) for number in cluster.nodes)
 
 
-@case(60)
+@case(60, real_timeouts=False)
 async def the_offline_tools_repair_what_a_start_repairs(run):
     """The survivor's ledger has 30 payments, and its log has 15 more behind a corrupt entry."""
     ledger = await Ledger.start(run, 30, nodes=1)

@@ -88,7 +88,7 @@ async def from_three_nodes_to_five_and_back(run):
     await ends_well(run, cluster, stream)
 
 
-@case(60)
+@case(60, real_timeouts=False)
 async def a_node_leads_when_it_is_told_to(run):
     cluster, _, stream = await paying(run)
     for number in (1, 2, 3, 1):
