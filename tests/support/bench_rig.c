@@ -2,11 +2,13 @@
 
 #include "base/system/clock.h"
 #include "tests/support/check.h"
+#include "tests/support/steady_clock.h"
 
 #include <stdio.h>
 
 struct bench_rig *bench_rig_open(uint16_t port)
 {
+    steady_clock_run();
     struct bench_rig *rig = calloc(1, sizeof(*rig));
     assert_non_null(rig);
     rig->options = (struct bench_options){.connections = 2,

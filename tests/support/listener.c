@@ -1,6 +1,7 @@
 #include "tests/support/listener.h"
 
 #include "tests/support/check.h"
+#include "tests/support/steady_clock.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -27,6 +28,7 @@ static void *listener_run(void *data)
 void listener_open(struct listener *listener, void (*serve)(struct listener *listener, int fd),
                    void *data)
 {
+    steady_clock_run();
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof(address);
     *listener = (struct listener){.serve = serve, .data = data};

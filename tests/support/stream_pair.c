@@ -1,6 +1,7 @@
 #include "tests/support/stream_pair.h"
 
 #include "base/net/certificate.h"
+#include "tests/support/steady_clock.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -165,6 +166,7 @@ struct stream_options pair_options(struct pair *pair, struct pair_end *end)
 int pair_setup(void **state)
 {
     struct pair *pair = *state;
+    steady_clock_run();
     assert_int_equal(uv_loop_init(&pair->loop), 0);
     pair->client = (struct pair_end){.closed = 0};
     pair->server = (struct pair_end){.closed = 0};

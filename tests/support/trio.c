@@ -5,6 +5,7 @@
 #include "base/system/clock.h"
 #include "consensus/raft/internal.h"
 #include "tests/support/check.h"
+#include "tests/support/steady_clock.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -192,6 +193,7 @@ struct consensus_options trio_options(struct trio *trio, uint32_t id)
 struct trio *trio_open(uint32_t count)
 {
     assert(count >= 1 && count <= NODES_MAX);
+    steady_clock_install();
     struct trio *trio = calloc(1, sizeof *trio);
     assert_non_null(trio);
     assert_int_equal(uv_loop_init(&trio->loop), 0);

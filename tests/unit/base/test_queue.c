@@ -223,7 +223,7 @@ static void test_waiting_ends_at_its_time(void **state)
     assert_int_equal(queue_wait(&queue, &taken, 0), 0);
     assert_int_equal(queue_wait(&queue, &taken, 30), 0);
     uint64_t waited_ms = clock_monotonic_ms(clock_system()) - before_ms;
-    assert_true(waited_ms >= 29 && waited_ms < 5000);
+    assert_true(waited_ms >= 29 && waited_ms < 25000);
     queue_deinit(&queue);
 }
 

@@ -136,7 +136,8 @@ static void test_the_system_clock_runs(void **state)
     uint64_t before_ns = clock_monotonic_ns(clock);
     assert_true(clock_monotonic_ns(clock) >= before_ns);
     assert_true(clock_monotonic_ms(clock) >= before_ns / 1000000);
-    assert_true(clock_wall_ns(clock) / SECOND - (int64_t)time(NULL) <= 1);
+    const int64_t wall_s = clock_wall_ns(clock) / SECOND;
+    assert_true(wall_s - (int64_t)time(NULL) <= 1);
     assert_true(clock_boot_ns(clock) >= before_ns); /* they part where the machine sleeps */
 }
 

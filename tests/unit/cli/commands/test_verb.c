@@ -176,7 +176,9 @@ static void test_a_file_ends_at_what_may_be_done_yet(void **state)
         {CODE_TOO_MANY_CURRENCIES, "0 done, 1 refused; the rest was not sent: send the file again"},
         {CODE_NOT_ALLOWED, "0 done, 1 refused; the rest was not sent: send the file again"},
         {CODE_CURRENCY_NOT_FOUND, "0 done, 2 refused\n"}};
-    char path[] = "/tmp/payledger-requests-XXXXXX";
+    char *dir = test_dir_make();
+    char path[256];
+    (void)snprintf(path, sizeof(path), "%s/XXXXXX", dir);
     const int fd = mkstemp(path);
     assert_true(fd >= 0);
     for (int i = 0; i < 2; i++) {
@@ -184,7 +186,7 @@ static void test_a_file_ends_at_what_may_be_done_yet(void **state)
                                 "{\"code\":\"EUR\",\"scale\":2}}\n") > 0);
     }
     assert_int_equal(close(fd), 0);
-    char line[64];
+    char line[300];
     (void)snprintf(line, sizeof(line), "call|--file|%s", path);
     struct rig *rig = rig_open();
     rig_start(rig);
@@ -193,7 +195,7 @@ static void test_a_file_ends_at_what_may_be_done_yet(void **state)
         check_run(rig->port, line, CLIENT_REFUSED, "", rows[i].told);
     }
     rig_close(rig);
-    assert_int_equal(unlink(path), 0);
+    test_dir_remove(dir);
 }
 
 int main(void)

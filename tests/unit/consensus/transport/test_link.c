@@ -114,7 +114,11 @@ static void link_reports_loss_and_comes_back(void **state)
 
 static bool links_are_up_after_a_delay(struct trio *trio, void *data)
 {
-    uv_sleep(200); /* each step of a handshake takes as long as between distant regions */
+    /* Each step of a handshake takes as long as between distant regions. */
+    const uint64_t end_ms = clock_monotonic_ms(clock_system()) + 200;
+    while (clock_monotonic_ms(clock_system()) < end_ms) {
+        uv_sleep(5);
+    }
     return all_links_are_up(trio, data);
 }
 

@@ -3,6 +3,7 @@
 #include "consensus/transport/decode.h"
 #include "consensus/transport/pump.h"
 #include "tests/support/check.h"
+#include "tests/support/steady_clock.h"
 
 #include <raft.h>
 #include <string.h>
@@ -137,6 +138,7 @@ static void deliver(struct endpoint *endpoint, struct raft_message *message)
 
 static void bench_open(struct bench *bench, enum pump_direction direction)
 {
+    steady_clock_install();
     *bench = (struct bench){.idle = false};
     for (size_t i = 0; i < sizeof pattern; i++) {
         pattern[i] = (uint8_t)i;

@@ -31,6 +31,13 @@ static void test_what_follows_a_refused_login_is_refused(void **state)
 /* FAKE_KEY is user 1's, for a moment; WRONG_KEY here that of a reader whom he has made. */
 static _Atomic int64_t first_until_ns;
 static _Atomic uint64_t principal_seen;
+static _Atomic int64_t now_ns;
+
+static int64_t wall_ns(void *data)
+{
+    (void)data;
+    return atomic_load(&now_ns);
+}
 
 static enum status two_logins(void *data, const struct digest *fingerprint, struct login *login)
 {
@@ -66,6 +73,10 @@ static void test_another_login_keeps_no_earlier_read_alive(void **state)
     (void)state;
     struct rig *rig = rig_open();
     rig->node.role = ROLE_ADMIN;
+    static struct clock clock;
+    clock = *clock_system();
+    clock.wall_ns = wall_ns;
+    rig->options.clock = &clock;
     rig->options.backend.login = two_logins;
     rig->options.backend.submit = principal_note;
     rig_start(rig);
@@ -82,13 +93,10 @@ static void test_another_login_keeps_no_earlier_read_alive(void **state)
     atomic_store(&rig->node.hold, 0);
     check_reply(&peer, "\"id\":1,\"result\"");
 
-    const int64_t until_ns = clock_wall_ns(clock_system()) + INT64_C(2000000000);
-    atomic_store(&first_until_ns, until_ns);
+    atomic_store(&first_until_ns, 1);
     ask(&peer, LOGIN(FAKE_KEY), "\"result\"");
     read_is_overtaken(rig, &peer);
-    while (clock_wall_ns(clock_system()) < until_ns) {
-        test_sleep_ms(20);
-    }
+    atomic_store(&now_ns, 1);
     atomic_store(&rig->node.hold, 0);
     check_reply(&peer, "\"key_unknown\"");
 

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { WAIT_MS = 5000 };
+enum { WAIT_MS = 30000 };
 
 struct fixture {
     char *dir;

@@ -1,7 +1,6 @@
 /* The record of backups: its bounds, and for how long a loss is reported. */
 #include "node/datadir/backup_record.h"
 
-#include "node/datadir/directory.h"
 #include "tests/support/check.h"
 
 #include <fcntl.h>
@@ -12,8 +11,7 @@
 static void the_newest_places_are_kept(void **state)
 {
     (void)state;
-    char path[] = "/tmp/payledger-record-XXXXXX";
-    assert_non_null(mkdtemp(path));
+    char *path = test_dir_make();
     const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     struct backup_record record;
     for (uint32_t i = 0; i < 25; i++) {
@@ -27,7 +25,7 @@ static void the_newest_places_are_kept(void **state)
     }
     assert_int_equal(record.count, 3);
     (void)close(fd);
-    directory_remove(path);
+    test_dir_remove(path);
 }
 
 static void a_missing_volume_is_reported_until_it_returns(void **state)

@@ -18,7 +18,7 @@ static const uint8_t OPENING[] = {0, 1, 3, 'E', 'U', 'R', 2,   0, 2, 1, 'a',
 static const uint8_t PAYMENT[] = {CODE_INSUFFICIENT_FUNDS, 3, 1, [18] = 16, 1, 1, 2, 0, 5};
 
 struct rig {
-    char path[32];
+    char *path;
     struct metrics metrics;
     struct ledger *ledger;
     struct applied applied;
@@ -41,8 +41,7 @@ static enum status apply(struct rig *rig, uint64_t first_seq, uint32_t count, co
 static void rig_open(struct rig *rig)
 {
     char error[256];
-    *rig = (struct rig){.path = "/tmp/payledger-legacy-XXXXXX"};
-    assert_non_null(mkdtemp(rig->path));
+    *rig = (struct rig){.path = test_dir_make()};
     const struct ledger_options options = {
         .path = rig->path, .map_bytes = MAP_BYTES, .metrics = &rig->metrics};
     check_ok(ledger_open(&rig->ledger, &options, error, sizeof(error)));
@@ -53,7 +52,7 @@ static void rig_open(struct rig *rig)
 static void rig_close(struct rig *rig)
 {
     ledger_close(rig->ledger);
-    directory_remove_ledger(rig->path);
+    test_dir_remove(rig->path);
 }
 
 static void an_entry_that_does_not_continue_the_seq_is_void(void **state)
