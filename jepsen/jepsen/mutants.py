@@ -146,7 +146,7 @@ def _command(mutant):
     """Returns the words of `must` that the command failed with, and the CPU seconds it used."""
     # A failed test frees nothing and removes nothing.
     with tempfile.TemporaryDirectory(prefix="mutant-") as scratch, subprocess.Popen(
-            ["timeout", "--kill-after=10", str(mutant.budget_s), *mutant.command], cwd=paths.ROOT,
+            ["timeout", "--kill-after=60", str(mutant.budget_s), *mutant.command], cwd=paths.ROOT,
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             errors="replace",
             env={**os.environ, "PAYLEDGER_SEED": UNIT_SEED, "ASAN_OPTIONS": "detect_leaks=0",
@@ -159,6 +159,7 @@ def _command(mutant):
                 os.kill(child.pid, signal.SIGTERM)
         _, status, usage = os.wait4(child.pid, 0)
         child.returncode = os.waitstatus_to_exitcode(status)
-    by = {0: set(), 124: {f"a hang of {mutant.budget_s} s"},
+    hang = {f"a hang of {mutant.budget_s} s"}
+    by = {0: set(), 124: hang, -signal.SIGKILL: hang,
           127: {f"the lack of {mutant.command[0]}"}}.get(child.returncode, said)
     return by, usage.ru_utime + usage.ru_stime

@@ -58,13 +58,15 @@ static int wait_for(pid_t child)
 {
     int status = 0;
     while (child > 0) {
+        if (interrupted != 0) {
+            (void)kill(child, SIGKILL);
+        }
         if (waitpid(child, &status, 0) == child) {
             return status;
         }
         if (errno != EINTR) {
             break;
         }
-        (void)kill(child, SIGKILL);
     }
     return -1;
 }
