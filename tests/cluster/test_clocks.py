@@ -18,9 +18,10 @@ def utc(seconds):
 
 async def ahead_s(client, book, account):
     """Pays, in time; returns how far the payment's time is ahead of the true one."""
+    sent = time.time()
     result = await client.call("payment.create", payment(book.bank, account, 1))
     shown = datetime.fromisoformat(result["time"][:19] + "+00:00").timestamp()
-    return shown - time.time()
+    return shown - min(max(shown, sent), time.time())  # a slow response is no clock error
 
 
 @case(120)
@@ -68,7 +69,7 @@ async def a_wrong_clock_does_not_matter_where_it_leads(run):
     assert abs(await ahead_s(client, book, account) - 300 * DAY_S) < 5
 
 
-@case(90, real_timeouts=False)
+@case(90)
 async def machines_without_a_battery_start_in_1970(run):
     """One of them, and after a power cut all: no certificate has begun there."""
     cluster = run.cluster()

@@ -353,13 +353,9 @@ async def random_recovery(node, seed):
     return len(lost), not different
 
 
-# Only the release build has payledger-history.
-@case(120, sanitized=False)
-async def random_histories_come_back_from_a_random_cut(run):
+async def recover_histories(run, count, *fixed_seeds):
     first, results = random.randrange(10**9), []
-    # In the first history, a hold that cannot come back lowers no balance, so it reserves nothing.
-    # In the second, such a hold was also lowered.
-    for seed in (436738735, 787040946, *range(first, first + run.rounds(4, 100))):
+    for seed in (*fixed_seeds, *range(first, first + count)):
         async with temporary(run) as node:
             try:
                 results.append(await random_recovery(node, seed))
@@ -368,3 +364,22 @@ async def random_histories_come_back_from_a_random_cut(run):
     lost, whole = map(sum, zip(*results))
     run.note(f"{len(results)} histories lost {lost} posted payments; {whole} came back whole")
     assert lost > 0 and whole > 0
+
+
+# Only the release build has payledger-history.
+@case(120, sanitized=False)
+async def random_histories_come_back_from_a_random_cut(run):
+    # In the first history, a hold that cannot come back lowers no balance, so it reserves nothing.
+    # In the second, such a hold was also lowered.
+    await recover_histories(run, run.rounds(4, 32), 436738735, 787040946)
+
+
+# Each test has its own random seeds. One test for all of them would take too long.
+@case(120, long_only=True, sanitized=False)
+async def a_second_set_of_histories_comes_back(run):
+    await recover_histories(run, 34)
+
+
+@case(120, long_only=True, sanitized=False)
+async def a_third_set_of_histories_comes_back(run):
+    await recover_histories(run, 34)
