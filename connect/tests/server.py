@@ -11,16 +11,21 @@ from pathlib import Path
 import psycopg
 
 START_SECONDS_MAX = 120
+SOCKET_FOLDER_BYTES_MAX = 90  # the whole path of a socket has at most 107
 
 
 class Postgres:
     def __init__(self):
         self.programs = max(glob.glob("/usr/lib/postgresql/*/bin"))
         self.folder = tempfile.mkdtemp(prefix="payledger-postgres-")
-        self.conninfo = f"host={self.folder} user=test dbname=postgres"
+        self.sockets = self.folder
+        if len(os.fsencode(self.folder)) > SOCKET_FOLDER_BYTES_MAX:
+            self.sockets = tempfile.mkdtemp(prefix="payledger-postgres-", dir="/tmp")
+        self.conninfo = f"host={self.sockets} user=test dbname=postgres"
         self.prefix = ["setpriv", "--pdeathsig", "QUIT"]
         if os.getuid() == 0:  # PostgreSQL refuses to run as root
-            shutil.chown(self.folder, "postgres")
+            for folder in {self.folder, self.sockets}:
+                shutil.chown(folder, "postgres")
             self.prefix += ["--reuid=postgres", "--regid=postgres", "--clear-groups"]
         subprocess.run([*self.prefix, f"{self.programs}/initdb", "-D", "data", "-U", "test", "-N",
                         "-E", "UTF8", "--no-locale", "-A", "trust"],
@@ -36,7 +41,7 @@ class Postgres:
                 with log.open("a") as file:
                     self.process = subprocess.Popen(
                         [*self.prefix, f"{self.programs}/postgres", "-D", "data", "-h", "", "-k",
-                         self.folder], cwd=self.folder, stderr=file)
+                         self.sockets], cwd=self.folder, stderr=file)
             try:
                 return self.query("SELECT 1")
             except psycopg.OperationalError:
@@ -61,4 +66,5 @@ class Postgres:
     def close(self):
         self.process.send_signal(signal.SIGQUIT)
         self.process.wait()
-        shutil.rmtree(self.folder)
+        for folder in {self.folder, self.sockets}:
+            shutil.rmtree(folder)
