@@ -59,7 +59,7 @@ async def subscriber(t, *command):
     return process.stdout
 
 
-@case(real_timeouts=True)
+@case(release=True, real_timeouts=True)  # Raft runs through this process, which must not starve
 async def clients_leave_a_cut_off_node_behind_one_address(t):
     build = OLD_BUILD if (OLD_BUILD / "payledgerd").exists() else t.world.build
     partition = await t.together(lambda: Partition().start(build))

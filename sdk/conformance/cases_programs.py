@@ -27,7 +27,7 @@ import asyncio
 from os import environ as env
 from payledger import AsyncClient, Client, new_id
 client = {'Client' if t.target.sync else 'AsyncClient'}()
-print({pay if t.target.sync else f'asyncio.run({pay})'}["status"])
+print({pay if t.target.sync else f'asyncio.run({pay})'}["status"], flush=True)
 """
     else:
         program = f"""
@@ -39,7 +39,7 @@ for (const amount of [1n, 2n]) {{
   console.log(paid.status)
 }}
 """
-    assert set((await t.script(program, seconds=25)).split()) == {"posted"}
+    assert set((await t.script(program, exit_seconds=20)).split()) == {"posted"}
 
 
 @case(lambda target: target.sync)

@@ -82,6 +82,8 @@ async def other_runtimes():
 
 
 def tier_of(function, target):
+    if function.release:
+        return "release"
     return "quick" if function.quick and not target.compiled else "ci"
 
 

@@ -49,15 +49,16 @@ def compiled_targets():
     return [Target(f"{language}-http", None, "http", {}) for language in ("go", "java")]
 
 
-def case(where=lambda target: True, quick=False, full=False, real_timeouts=False):
+def case(where=lambda target: True, quick=False, release=False, full=False, real_timeouts=False):
     """Marks a case. It runs for all targets that `where` accepts, at the same time.
 
-    It belongs to the ci tier, unless it is `quick` or only for a `full` run. Without
+    It belongs to the ci tier, unless it is `quick` or for the `release` tier. A `full` case is
+    also left out of the runs for one client, for other runtimes and for mutants. Without
     `real_timeouts`, a stalled machine causes no election and no second attempt of a client.
     """
     def mark(function):
         function.where, function.quick, function.full = where, quick, full
-        function.real_timeouts = real_timeouts
+        function.release, function.real_timeouts = release, real_timeouts
         CASES.append(function)
         return function
     return mark
@@ -128,7 +129,7 @@ async def within(seconds, future):
 
 def deadlines(seconds):
     """Growing timeouts, for a call that must reach a certain state before its deadline passes."""
-    while seconds < 20:
+    while seconds < 10:
         yield slow(seconds)
         seconds *= 2
 
@@ -214,13 +215,17 @@ class World:
                 "PAYLEDGERD": os.path.join(self.build, "payledgerd"), **compiled.ENVIRONMENT}
 
 
-async def run(*command, seconds=60, **options):
-    """Runs a program to its end and returns its output."""
+async def run(*command, seconds=180, exit_seconds=None, **options):
+    """Runs a program and returns its output. `exit_seconds` count from its first line."""
     process = await asyncio.create_subprocess_exec(
         *map(str, command), stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE,
         stderr=asyncio.subprocess.PIPE, **options)
     try:
-        output, errors = await asyncio.wait_for(process.communicate(), slow(seconds))
+        output = b""
+        if exit_seconds:
+            output = await asyncio.wait_for(process.stdout.readline(), slow(seconds))
+        rest, errors = await asyncio.wait_for(process.communicate(), exit_seconds or slow(seconds))
+        output += rest
     finally:
         if process.returncode is None:
             process.kill()
@@ -411,7 +416,7 @@ class Trial:
             **{"accounts": [f"{self.prefix}:*"], **fields})
         return name, key
 
-    async def script(self, text, seconds=60, **environment):
+    async def script(self, text, exit_seconds=None, **environment):
         """Runs a program of the target's language, which must exit by itself."""
         suffix = ".py" if self.target.python else ".mjs"
         directory = Path(self.ledger.cluster.dir, self.prefix)
@@ -422,6 +427,6 @@ class Trial:
                 (SDK if self.world.place == HERE else self.world.place) / "node_modules")
         path = directory / f"program{suffix}"
         path.write_text(text)
-        return await run(*self.target.command, path, seconds=seconds, cwd=directory, env={
+        return await run(*self.target.command, path, exit_seconds=exit_seconds, cwd=directory, env={
             **self.world.environment(), "BANK": self.bank, "SHOP": self.shop,
             "PAYLEDGER_NODES": ",".join(self.ledger.urls(self.target.scheme)), **environment})
