@@ -2,11 +2,14 @@
 
 #include "base/check.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -84,4 +87,12 @@ int clock_gettime(clockid_t clock_id, struct timespec *tp)
     *tp = (struct timespec){.tv_sec = (time_t)(now_ns / SECOND_NS),
                             .tv_nsec = (long)(now_ns % SECOND_NS)};
     return 0;
+}
+
+int setsockopt(int fd, int level, int optname, const void *optval, socklen_t optlen)
+{
+    if (is_installed && !is_running && level == IPPROTO_TCP && optname == TCP_USER_TIMEOUT) {
+        return 0;
+    }
+    return (int)syscall(SYS_setsockopt, fd, level, optname, optval, optlen);
 }

@@ -6,7 +6,10 @@
 #ifndef TESTS_SUPPORT_STEADY_CLOCK_H
 #define TESTS_SUPPORT_STEADY_CLOCK_H
 
-/* For a test with one event loop, which must wake often. Time stops while that loop is blocked. */
+/*
+ * For a test with one event loop, which must wake often. Time stops while that loop is blocked.
+ * TCP_USER_TIMEOUT is ignored, because the kernel would count the stalls.
+ */
 void steady_clock_install(void);
 /* For any other test. A thread keeps reading the clock until the process ends. */
 void steady_clock_run(void);

@@ -201,6 +201,7 @@ static void a_node_with_outdated_keys_sends_no_events(void **state)
     peer_open_websocket(&peer, rig->port, NULL);
     subscribe(1, "\"from\":0");
     expect("\"subscription\":1");
+    test_sleep_ms(NOTHING_MS); /* unlike a timeout, this does not count a stall */
     assert_false(peer_reply(&peer, NOTHING_MS));
     atomic_store(&outdated, false);
     expect("{\"subscription\":1,\"cursor\":\"1-");

@@ -8,12 +8,20 @@
 
 enum { REPLY_MS = 5000 };
 
+/* No connection loses its place because the test is slow. */
+static struct rig *rig_with_places(uint32_t count)
+{
+    struct rig *rig = rig_open();
+    rig->options.sessions_max = count;
+    rig->times.silent_ms = rig->times.open_ms = 100 * REPLY_MS;
+    rig_start(rig);
+    return rig;
+}
+
 static void test_too_many_connections_are_told_so(void **state)
 {
     (void)state;
-    struct rig *rig = rig_open();
-    rig->options.sessions_max = 3;
-    rig_start(rig);
+    struct rig *rig = rig_with_places(3);
     struct peer peers[4];
     for (uint32_t i = 0; i < 3; i++) {
         peer_open_websocket(&peers[i], rig->port, NULL);
@@ -34,9 +42,7 @@ static void test_too_many_connections_are_told_so(void **state)
 static void test_the_newest_are_heard_however_many_came(void **state)
 {
     (void)state;
-    struct rig *rig = rig_open();
-    rig->options.sessions_max = 1;
-    rig_start(rig);
+    struct rig *rig = rig_with_places(1);
     static struct peer silent[1 + SESSIONS_REFUSED_MAX];
     for (size_t i = 0; i < ARRAY_COUNT(silent); i++) {
         peer_open(&silent[i], rig->port, NULL);
@@ -68,9 +74,7 @@ static void test_a_full_node_still_says_how_it_is(void **state)
         uint16_t status;
     } cases[] = {{"GET /livez", 200},   {"GET /livez?a", 200}, {"GET /readyz", 200},
                  {"GET /metrics", 200}, {"POST /livez", 503},  {"GET /v1", 503}};
-    struct rig *rig = rig_open();
-    rig->options.sessions_max = 1;
-    rig_start(rig);
+    struct rig *rig = rig_with_places(1);
     struct peer first;
     peer_open_websocket(&first, rig->port, NULL);
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
@@ -91,9 +95,7 @@ static void test_a_full_node_still_says_how_it_is(void **state)
 static void test_an_event_source_is_told_to_reconnect(void **state)
 {
     (void)state;
-    struct rig *rig = rig_open();
-    rig->options.sessions_max = 1;
-    rig_start(rig);
+    struct rig *rig = rig_with_places(1);
     struct peer first;
     struct peer peer;
     peer_open_websocket(&first, rig->port, NULL);

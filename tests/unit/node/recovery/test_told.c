@@ -276,6 +276,33 @@ static void a_disk_that_may_be_formatted_again_keeps_its_term(void **state)
     assert_false(raises_term_for(node, 2));
 }
 
+static void sole_voter_tick(void *data)
+{
+    static char address[] = "1";
+    struct node *node = data;
+    struct raft_server self = {.id = 1, .address = address, .role = RAFT_VOTER};
+    struct raft *raft = node->consensus->raft;
+    const struct raft_configuration before = raft->configuration;
+    raft->configuration = (struct raft_configuration){.servers = &self, .n = 1};
+    told_tick(node);
+    raft->configuration = before;
+}
+
+/* That leader has not yet committed anything that this node lacks. */
+static void a_sole_voter_stops_when_it_meets_a_leader(void **state)
+{
+    static char output[65536];
+    struct node_rig *rig = *state;
+    struct node *node = &rig->node;
+    begin(node, BEGIN);
+    hear(node, 2, 20, BEGIN, BEGIN);
+    hear(node, 3, 30, BEGIN, BEGIN);
+    heard_now(rig, 2, ROLE_FOLLOWER, 0);
+    assert_int_equal(child_run(sole_voter_tick, node, output, sizeof(output)), CHILD_RETURNED);
+    heard_now(rig, 2, ROLE_LEADER, 2);
+    assert_int_equal(child_run(sole_voter_tick, node, output, sizeof(output)), 78);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
 
 int main(int argc, char **argv)
@@ -293,6 +320,7 @@ int main(int argc, char **argv)
         TEST(only_peers_that_are_heard_say_what_is_committed),
         TEST(a_node_in_two_places_is_noticed_and_a_restarted_one_is_not),
         TEST(a_disk_that_may_be_formatted_again_keeps_its_term),
+        TEST(a_sole_voter_stops_when_it_meets_a_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
