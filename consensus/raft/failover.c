@@ -9,6 +9,10 @@
 #include "base/mutant.h"
 #include "consensus/raft/internal.h"
 
+/* The longest silence of a stable leader. Without a bound, a late heartbeat of a former leader
+ * would prevent every election. */
+enum { STABLE_SILENCE_MS_MAX = 6000 };
+
 static raft_time now_of(const struct consensus *consensus)
 {
     return consensus->raft->io->time(consensus->raft->io);
@@ -156,6 +160,7 @@ bool failover_keeps_leader(const struct consensus *consensus)
     return consensus->failover.stable_leader && !consensus->failover.gone &&
            consensus->raft->state == RAFT_FOLLOWER && guard->heard_leader != 0 &&
            guard->heard_term == consensus_term(consensus) &&
+           now_of(consensus) < guard->heard_at + STABLE_SILENCE_MS_MAX &&
            consensus_link_up(consensus, consensus_number(guard->heard_leader));
 }
 

@@ -102,8 +102,8 @@ class Cluster:
     """Options: nodes, tls (clients speak TLS too), raft and top: further "key = value" lines of
     those sections of cluster.conf, node_lines: {number: lines in the node's section}.
 
-    With stable_leader, a leader is replaced only if it ends, resigns or loses its connections, not
-    because it is slow or briefly paused. Releases up to 0.5.0 ignore this option."""
+    With stable_leader, a leader is replaced only if it ends, resigns, loses its connections or is
+    silent for 6 s. Releases up to 0.5.0 ignore this option."""
 
     def __init__(self, build, nodes=3, tls=False, raft="", top="", node_lines=None, name="test",
                  base=None, map_mb=2048, stable_leader=False):

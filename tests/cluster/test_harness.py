@@ -7,6 +7,7 @@ import signal
 import subprocess
 from unittest import mock
 
+from cluster import wait_until
 from corruption import filled, flip_text, ledger_file, rest
 from exit_statuses import AGAIN_STATUS, DATA_STATUS
 from harness import HERE, case, require_program
@@ -136,3 +137,18 @@ async def a_starved_leader_stays(run):
         await asyncio.sleep(0.05)
     assert await terms(cluster) == before
     assert "too slow to lead" not in cluster.log_text(leader)
+
+
+@case(60)
+async def a_late_heartbeat_does_not_keep_a_former_leader(run):
+    """libraft queues messages for absent peers, and sends them when they return."""
+    cluster = await run.started()
+    leader = await cluster.wait_leader()
+    logged = len(cluster.log_text(leader))
+    cluster.kill(*set(cluster.nodes) - {leader})
+
+    async def stands():
+        return "role=candidate" in cluster.log_text(leader)[logged:]
+    await wait_until("the former leader to stand for election", 10, stands)
+    cluster.start()
+    await cluster.wait_leader()
