@@ -10,7 +10,7 @@ QUICK = (
     "a_missing_driver_is_named", "every_final_event_arrives", "the_documented_receiver",
     "the_sender_and_the_leader_are_killed")
 RELEASE = ("a_copy_of_release_0_2_0", "release_0_2_0_copied", "with_release_0_2_0",
-           "release_0_3_0", "release_0_4_0", "pip_installs")
+           "release_0_3_0", "release_0_4_0", "pip_installs", "the_view_of_holds_agrees")
 
 
 def tier_of(name):
