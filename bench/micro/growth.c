@@ -62,7 +62,7 @@ static void execute(struct world *world, struct buffer *bytes, struct growth *gr
     request_write_head(bytes, count == 1 ? REQUEST_SINGLE : REQUEST_INDEPENDENT, count);
     for (uint32_t i = 0; i < count; i++) {
         struct micro_names names;
-        struct command command;
+        struct command command = {0};
         world_payment(world, &names, &command);
         command_write(bytes, &command);
     }
