@@ -102,8 +102,6 @@ async def the_tests_of_the_language_pass(t):
     environment = t.world.environment()
     if t.target.language == "go":
         tests = command[0].with_name("tests")
-        if not tests.exists():  # of a mutant
-            await compiled.build_go_tests(run, tests.parent, tests)
         await run(tests, seconds=240, cwd=tests.parent, env=environment)
     else:
         await run(*command[:-1], "checks.Checks", seconds=240,

@@ -240,7 +240,7 @@ def apply(top, patch):
     return ["python-sync", "python-http"] if clients == "python" else [clients], file
 
 
-async def broken_targets(world, top, patches):
+async def broken_targets(world, top, patches, with_tests):
     """Applies the patches to copies of the libraries, and returns the clients that they break."""
     copy_libraries(world, top)
     for target in compiled_targets():
@@ -254,6 +254,8 @@ async def broken_targets(world, top, patches):
         if one.name in changed:
             targets.append(one._replace(command=await compiled.build(
                 run, top / one.language, [changed[one.name]], await world.command(one.language))))
+    if with_tests and "go-http" in changed:  # a slow compiler must not count as a failed case
+        await compiled.build_go_tests(run, top / "go", top / "go/tests")
     return targets
 
 
@@ -262,13 +264,14 @@ async def check(world, cases, run_case, client):
     verdicts = []
     for function in cases:
         name = function.__name__
+        with_tests = name == "the_tests_of_the_language_pass"
         for rule, *patches in MUTANTS.get(name, []) + mutants_compiled.MUTANTS.get(name, []):
             patches = [patch for patch in patches if client in patch.split(" | ")[0]]
             if not patches:
                 continue
             with tempfile.TemporaryDirectory(prefix="payledger-mutant-") as directory:
-                drivers = [(one, await Driver().start(world, one))
-                           for one in await broken_targets(world, Path(directory), patches)]
+                targets = await broken_targets(world, Path(directory), patches, with_tests)
+                drivers = [(one, await Driver().start(world, one)) for one in targets]
                 try:
                     failures = await run_case(world, function, drivers, CASE_SECONDS_MAX)
                 finally:
