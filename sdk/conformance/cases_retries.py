@@ -2,7 +2,6 @@
 import asyncio
 import subprocess
 
-from cluster import slow
 from proxy import DROP, TRUNCATE, Gate, after, error, ids_of, instead, passing
 from world import call, case, coalescing, deadlines, failed, new_key, until, value
 
@@ -204,22 +203,23 @@ async def cancelling_stops_only_the_wait(t):
 @case(coalescing)
 async def a_caller_that_leaves_a_shared_request_is_in_doubt(t):
     """Its deadline passes while the client connects; the request is sent for the other caller."""
-    connected, opened = asyncio.Event(), asyncio.Event()
-
     async def delay(data):
         connected.set()
         await opened.wait()
         return data
-    client = await t.client(await t.relay(delay))
-    calls = [t.pay(timeout=slow(0.3)), t.pay()]
-    running = client.all(calls)
-    await connected.wait()
-    await client.one(call("ledger.info", timeout=slow(0.35)))
-    opened.set()
-    early, late = await running
-    value(late)
-    if await t.ledger.posted(calls) == [1, 1]:
-        failed(early, "OutcomeUnknown")
+    for seconds in deadlines(0.3):
+        connected, opened = asyncio.Event(), asyncio.Event()
+        client = await t.client(await t.relay(delay))
+        calls = [t.pay(timeout=seconds), t.pay()]
+        running = client.all(calls)
+        await connected.wait()
+        await client.one(call("ledger.info", timeout=seconds + 0.05))
+        opened.set()
+        early, late = await running
+        value(late)
+        if await t.ledger.posted(calls) == [1, 1]:  # else it left before the request was made
+            break
+    failed(early, "OutcomeUnknown")
 
 
 @case(quick=True)
