@@ -433,6 +433,10 @@ enum exit_status node_run(struct config *config, char **argv)
     }
     log_info(PART, "payledgerd " PAYLEDGER_VERSION ", supports feature levels %u to %u",
              (unsigned)LEVEL_OLDEST, (unsigned)LEVEL_NEWEST);
+    if (config->stable_leader) {
+        log_info(PART,
+                 "PAYLEDGER_TEST_STABLE_LEADER is set: failover is slow; use it only in tests");
+    }
     metric_set(&node.metrics, METRIC_START_TIME,
                (uint64_t)clock_wall_ns(clock_system()) / 1000000000);
     if (!descriptors_share(config->workers, &process.sessions_max)) {
