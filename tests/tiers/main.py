@@ -44,6 +44,8 @@ def parse() -> argparse.Namespace:
     options = PARSER.parse_intermixed_args()
     if (options.status or options.seconds) and not options.release:
         PARSER.error("--status and --for need --release")
+    if options.status and options.no_cluster:
+        PARSER.error("--status cannot leave out pieces with --no-cluster")
     if SEED and not re.fullmatch(r"[0-9]{1,20}", SEED):
         PARSER.error(f"PAYLEDGER_SEED={SEED!r} is not a whole number")
     return options
@@ -68,6 +70,8 @@ def prepare(strict: bool, cluster: bool) -> Runner:
     if strict and cluster and kind == "overlayfs":
         sys.exit(f"test: {temporary} is on overlayfs, which payledger does not support. "
                  "Mount a volume there, or set TMPDIR.")
+    for name in ("PAYLEDGER_TEST", "PAYLEDGER_MUTANT", "PAYLEDGER_TEST_STABLE_LEADER"):
+        os.environ.pop(name, None)  # they would change what a pass means
     if strict:
         os.environ["PAYLEDGER_WERROR"] = "1"
     LOGS.parent.mkdir(exist_ok=True)
@@ -119,10 +123,10 @@ def main() -> int:
     runner = prepare(True, not options.no_cluster)
     release.run(runner, chosen, SEED, only_owed=bool(options.seconds or not options.names),
                 seconds=options.seconds or math.inf)
+    succeeded = runner.summarize(time.monotonic() - begin)
     failed, owed = release.status(chosen, list_owed=False)
     if owed and not runner.outcomes:
         print("No owed piece fits into that time, with its builds.")
-    succeeded = runner.summarize(time.monotonic() - begin)
     return 0 if succeeded and not failed and (options.seconds or not owed) else 1
 
 

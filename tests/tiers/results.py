@@ -1,7 +1,8 @@
 """The recorded results of the release tier: one JSON file for each piece.
 
 A pass holds while the hash of the piece's inputs stays the same. A failure holds until the same
-tests pass with the same seed on other code, so neither a retry nor a new seed can clear it.
+tests pass with the same seed on other code, so neither a retry nor a new seed can clear it. A race
+can pass by chance, so the log of a failure is never deleted. Any pass clears a failed build.
 """
 import json
 import shutil
@@ -50,6 +51,10 @@ class Results:
     def log(self, name: str, seed: str) -> Path:
         return self.directory / f"{name}.{seed}.log"
 
+    def cleared_logs(self, name: str) -> list[Path]:
+        current = {self.log(name, failure.seed) for failure in self.read(name).failures}
+        return sorted(set(self.directory.glob(f"{name}.*.log")) - current)
+
     def read(self, name: str) -> Record:
         try:
             fields = json.loads(self.path(name).read_text())
@@ -71,9 +76,10 @@ class Results:
             record.failures = [one for one in record.failures if one != failure] + [failure]
             record.passed = ""
         else:
-            if seed in record.seeds_to_repeat(code):
+            if outcome.piece.output:
+                record.failures = []
+            elif seed in record.seeds_to_repeat(code):
                 record.failures = [one for one in record.failures if one.seed != seed]
-                self.log(name, seed).unlink(missing_ok=True)
             record.passed, record.seconds = code, round(outcome.wall, 1)
         new = self.path(name).with_suffix(".new")
         new.write_text(json.dumps(asdict(record), indent=1) + "\n")

@@ -23,8 +23,8 @@ COLUMNS_MAX = 300
 CTEST_COUNTS = re.compile(r"(\d+) tests failed out of (\d+)$", re.M)
 COUNTS = re.compile(r"^(?:[a-z]+: )?(\d+) passed, (\d+) failed", re.M)
 SKIP = re.compile(r"^(\S+) +skipped +[0-9.]+ s|^skipped: (.*)", re.M)
-FAILURE = re.compile(r" FAILED |: SURVIVED |^(FAIL|ERROR|SUMMARY): "
-                     r"|\*\*\*(Failed|Timeout|Exception)|(WARNING|ERROR): [A-Za-z]+Sanitizer")
+FAILURE = re.compile(r"(^| )FAILED[ :]|: SURVIVED |^(FAIL|ERROR|SUMMARY): "
+                     r"|\*\*\*(Failed|Timeout|Exception)|(WARNING|ERROR): [A-Za-z]+Sanitizer", re.M)
 
 
 @dataclass
@@ -65,8 +65,9 @@ class Runner:
         self.allowed_skips = allowed_skips
         self.outcomes: list[Outcome] = []
         self.lock = threading.Lock()
-        self.children: set[int] = set()
+        self.children: dict[int, Path] = {}  # the log of each process
         self.stopped = False
+        self.failing: set[Path] = set()  # the logs that showed a failure before the stop
 
     def execute(self, command: str, seed: str, log: Path) -> tuple[bool, float]:
         """Returns whether the command succeeded, and its CPU seconds."""
@@ -79,11 +80,11 @@ class Runner:
                  str(HANG_S), "bash", "-o", "pipefail", "-c", f"trap 'exit 143' TERM; {command}"],
                 cwd=self.top, env={**os.environ, "PAYLEDGER_SEED": seed}, start_new_session=True,
                 stdin=subprocess.DEVNULL, stdout=file, stderr=file)
-            self.children.add(child.pid)
+            self.children[child.pid] = log
         _, child.returncode, usage = os.wait4(child.pid, 0)
         with self.lock:
-            self.children.remove(child.pid)
-            if self.stopped:
+            del self.children[child.pid]
+            if self.stopped and log not in self.failing:
                 raise KeyboardInterrupt
         return child.returncode == 0, usage.ru_utime + usage.ru_stime
 
@@ -120,14 +121,16 @@ class Runner:
                 self.run_piece(piece, seed)
 
     def run_stage(self, stage: Stage, seed: str) -> None:
-        """An interruption ends the running pieces, which then have no outcome."""
+        """An interruption ends the running pieces. Only those that had failed get an outcome."""
         with ThreadPoolExecutor(len(stage)) as pool:
             try:
                 list(pool.map(lambda lane: self.run_lane(lane, seed), stage))
             except BaseException:
                 with self.lock:
                     self.stopped = True
-                    for pid in self.children:
+                    for pid, log in self.children.items():
+                        if FAILURE.search(log.read_text(errors="replace")):
+                            self.failing.add(log)
                         with contextlib.suppress(ProcessLookupError):
                             os.kill(pid, signal.SIGTERM)
                 raise

@@ -16,7 +16,7 @@ import budget
 import builds
 import plan
 import release_plan
-from piece import Piece, is_input, pieces_of
+from piece import Piece, Tree, is_input, pieces_of
 from release import Release
 from results import Results, Unreadable
 from runner import Runner
@@ -79,6 +79,7 @@ class Scratch(unittest.TestCase):
         self.assertTrue(self.results.log("one", seed).exists())
         self.assertEqual(self.release(one), ["one", seed])
         self.assertEqual(self.status(one), (0, 0))
+        self.assertRegex(self.output.getvalue(), f"earlier one: .*one.{seed}.log")
 
     def test_a_failed_test_cannot_leave_for_another_piece(self):
         one = piece("one", '[[ "$*" != *bad* ]]', items=("good", "bad"))
@@ -86,6 +87,10 @@ class Scratch(unittest.TestCase):
         moved = replace(one, items=("good",)), piece("two", items=("bad",))
         self.assertEqual(self.release(*moved)[:4], ["one", "1", "good", "bad"])
         self.assertEqual(self.status(*moved), (1, 0))
+        self.write("src/a.c")
+        self.runner.run_piece(moved[0], "1")  # as --ci does
+        Release(self.top, moved, self.results).record(self.runner.outcomes[-1:], Tree(self.top))
+        self.assertEqual(self.status(*moved), (1, 1))
 
     def test_a_pass_beside_an_edit_does_not_count(self):
         one = piece("one", "echo edit >src/a.c")
@@ -100,11 +105,14 @@ class Scratch(unittest.TestCase):
         self.assertEqual(self.release(*pieces)[::2], ["long", "build", "built"])
 
     def test_a_failed_build_leaves_its_pieces_owed(self):
-        build = piece("build", "false", output="build/made")
+        build = piece("build", "test -e build/made", output="build/made")
         pieces = piece("one", builds=(build,)), piece("two", builds=(build,))
         self.assertEqual(self.release(*pieces), ["build", "1"])
-        self.assertEqual(self.status(*pieces), (0, 2))
+        self.assertEqual(self.status(*pieces), (1, 2))
         self.assertFalse(self.runner.summarize(0))
+        self.write("build/made")
+        self.release(*pieces)
+        self.assertEqual(self.status(*pieces), (0, 0))
 
     def test_an_interrupted_piece_ends_and_stays_owed(self):
         self.addCleanup(signal.signal, signal.SIGTERM,
@@ -116,6 +124,10 @@ class Scratch(unittest.TestCase):
         self.assertEqual(self.status(*pieces), (0, 1))
         self.assertEqual([one.piece for one in self.runner.outcomes], [pieces[0]])
         self.assertFalse(Path("/proc", (self.top / "build/pid").read_text().strip()).exists())
+        failing = replace(pieces[1], command="echo FAILED seed 7; " + pieces[1].command)
+        with self.assertRaises(KeyboardInterrupt):
+            self.release(failing)
+        self.assertEqual(self.status(failing), (1, 0))
 
     def test_every_kind_of_failure_counts(self):
         for command, counts in (("echo 3 passed, 0 failed; echo skipped: allowed", (3, 0)),
