@@ -3,11 +3,7 @@
 
 #include "tests/support/check.h"
 
-/* The priority makes this run before the constructor that reads the variable. */
-__attribute__((constructor(101))) static void fault_name(void)
-{
-    (void)setenv("PAYLEDGER_MUTANT", "a-fault", 1);
-}
+#include <unistd.h>
 
 static void a_fault_is_active_only_where_it_is_built_in_and_named(void **state)
 {
@@ -22,8 +18,13 @@ static void a_fault_is_active_only_where_it_is_built_in_and_named(void **state)
     assert_false(MUTANT(""));
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
+    /* The variable is read before main(). */
+    if (argc > 0 && getenv("PAYLEDGER_MUTANT") == NULL &&
+        setenv("PAYLEDGER_MUTANT", "a-fault", 1) == 0) {
+        (void)execv(argv[0], argv);
+    }
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_fault_is_active_only_where_it_is_built_in_and_named),
     };
