@@ -77,6 +77,7 @@ def _parser():
     walk_parser = commands.add_parser("walk", help="random walks through the fault model")
     walk_parser.add_argument("--seed", type=int, help="of the first walk; the others count up")
     walk_parser.add_argument("--walks", type=int, default=1)
+    walk_parser.add_argument("--seeds", type=int, nargs="+", help="one walk for each of these")
     walk_parser.add_argument("--fixed", action="store_true", help="the seeds in walk-seeds.txt")
     walk_parser.add_argument("--jobs", type=int, default=8, help="walks at once")
     walk_parser.add_argument("--stop-at", nargs="?", const="", metavar="KIND",
@@ -175,7 +176,8 @@ def walk(options):
     check_binaries(options.build)
     first = seed_of(options)
     seeds = walks.fixed_seeds() if options.fixed else list(range(first, first + options.walks))
-    return close(walks.run(seeds, options.jobs, options.build, options.stop_at, say))
+    return close(walks.run(options.seeds or seeds, options.jobs, options.build, options.stop_at,
+                           say))
 
 
 def mutants(options):

@@ -58,7 +58,11 @@ class Case:
         return f"{self.topic}/{self.function.__name__}"
 
     def description(self):
-        unrecorded_long = self.limit_s if self.long_only else None
+        # A new test or deadline must run with --long even before its cost is recorded.
+        may_differ = self.cost is tiers.UNRECORDED or {"within", "deadline", "rounds"} & set(
+            self.function.__code__.co_names)
+        unrecorded_long = (self.limit_s if self.long_only else
+                           self.cost["seconds"] if may_differ else None)
         return {"name": self.name, "tier": self.tier, "seconds": self.cost["seconds"],
                 "cpu": self.cost["cpu"], "recorded": self.cost is not tiers.UNRECORDED,
                 "alone": self.topic in ALONE, "sanitized": self.sanitized,

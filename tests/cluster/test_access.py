@@ -265,7 +265,7 @@ async def keys_survive_all_nodes(run):
 
 @case(60)
 async def a_node_without_a_quorum_stops_serving_reads(run):
-    """It cannot learn about revoked keys. A unit test checks the promised 10 s."""
+    """It cannot learn about revoked keys. The simulator checks the promised 10 s."""
     cluster = await run.started()
     close(cluster)
     alone = await cluster.follower()

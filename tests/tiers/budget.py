@@ -2,7 +2,7 @@
 """Checks the recorded durations of each tier against its budget. Exit status 1 if one is over.
 
 A duration counts in proportion to the piece's size today, so new tests and new code count before
-anybody measures them. See docs/internals/testing.md#budgets.
+anybody measures them. See docs/internals/test-tiers.md#budgets.
 """
 import argparse
 import json

@@ -1,19 +1,24 @@
 """What scripts/test runs by default, with --ci and with --faults.
 
-Each tier builds first, then computes, and then tests real processes, so that no compiler runs
-beside those. tests/cluster/tiers.txt places the cluster tests.
+Each tier builds first, then computes, and then tests real processes, so that no build runs
+beside those. Only a few tests compile or link something small. tests/cluster/tiers.txt places the
+cluster tests.
 """
 import functools
 import json
 import subprocess
+from itertools import pairwise
 from typing import Any
 
 import builds
 from builds import ASAN, C_LINES, HUGE_PAGES, LAST_RELEASE, RELEASE, lines
 from piece import TOP, Piece, Stage
 
-# Long random tests. Only the release tier runs them under a sanitizer.
-LONG_UNITS = "'ledger/test_(model|scrub|scrub_old_rows|store_keys)$'"
+# Long random tests, which start in CI. Those that tests/seeds.txt names run there with its seeds.
+LONG_UNITS = ("model", "scrub", "scrub_old_rows", "scrub_random", "store_keys")
+# Only the release tier runs these under a sanitizer.
+UNSANITIZED_UNITS = (*LONG_UNITS, "model_cards", "store_changes", "level", "approval", "trail")
+CI_WALKS = 8  # the newest of the fixed seeds
 UNIT_LINES = lines("*.c", "tests/unit")
 LIVE_RUNS = "jepsen/run matrix --budget 15m --time 29 --rate 200 --skip-missing"
 JEPSEN_TESTS = "/usr/bin/python3 -B -m unittest discover -s jepsen/tests"
@@ -64,11 +69,28 @@ def simulation(name: str, preset: str, first: int, count: int, *needs: Piece) ->
                  "--quiet", builds=needs, size=count)
 
 
-def failed_seeds() -> Piece:
-    commands = [f"PAYLEDGER_SEED={seed} " + (f"tests/tiers/units release -R '^{name}$'"
-                if name.startswith("unit/") else f"tests/cluster/run {name}")
+def ledger_units(names: tuple[str, ...]) -> str:
+    return f"'ledger/test_({'|'.join(names)})$'"
+
+
+def long_units() -> Piece:
+    seeded = {line.split()[1] for line in entries("tests/seeds.txt")}
+    names = tuple(name for name in LONG_UNITS if f"unit/ledger/test_{name}" not in seeded)
+    return Piece("units-long", f"tests/tiers/units release -R {ledger_units(names)}",
+                 builds=RELEASE, size=len(names))
+
+
+def failed_seeds(title: str, preset: str, *needs: Piece) -> Piece:
+    commands = [f"PAYLEDGER_SEED={seed} " + (f"tests/tiers/units {preset} -R '^{name}$'"
+                if name.startswith("unit/") else f"tests/cluster/run --build build/{preset} {name}")
                 for seed, name, *_ in map(str.split, entries("tests/seeds.txt"))]
-    return Piece("failed-seeds", " && ".join(commands), builds=RELEASE, size=len(commands))
+    return Piece(title, " && ".join(commands), builds=needs, size=len(commands))
+
+
+def fixed_walks(name: str, part: slice) -> Piece:
+    seeds = tuple(" ".join(entries("jepsen/walk-seeds.txt")).split()[part])
+    return Piece(name, "jepsen/run walk --jobs 4 --seeds", seeds, (builds.PROGRAMS, LAST_RELEASE),
+                 size=len(seeds))
 
 
 def fast_mutants(name: str, preset: str, build: Piece) -> Piece:
@@ -83,25 +105,26 @@ def quick() -> list[Stage]:
     sim = "build/release/payledger-sim"
     return [
         [[builds.TESTS], [prepare]],
-        [[Piece("units", "tests/tiers/units release -L 'tidy|unit|fuzz'", builds=RELEASE,
-                size=UNIT_LINES)],
+        [[Piece("units", "tests/tiers/units release -L 'tidy|unit|fuzz' "
+                f"-E {ledger_units(LONG_UNITS)}", builds=RELEASE, size=UNIT_LINES)],
          [simulation("simulator", "release", 1, 100, *RELEASE),
           Piece("simulator-deadlines", f"tests/simulation/check {sim} deadlines", builds=RELEASE),
-          Piece("simulator-determinism", f"tests/simulation/same_trace {sim}", builds=RELEASE)]],
+          Piece("simulator-determinism", f"tests/simulation/same_trace {sim} 1 3",
+                builds=RELEASE)]],
         [[cluster("cluster", "tests/cluster/run --jobs 6", of_tier("quick"), *RELEASE, prepare)],
          *([piece] for piece in clients("", "", *RELEASE, prepare))]]
 
 
 def ci() -> list[Stage]:
     """It follows quick()."""
-    prepare = Piece("build-libraries-ci", "sdk/test --prepare --tier ci", output="build/sdk",
-                    inputs=("sdk/", "connect/"), cluster=True, seconds=20)
+    prepare = Piece("build-libraries-ci", "sdk/test --prepare --tier ci && "
+                    'GOCACHE="$PWD/build/go-cache" GOFLAGS=-buildvcs=false GOPROXY=off '
+                    "env -C examples/cards go test -vet=off -c -o /dev/null", output="build/sdk",
+                    inputs=("sdk/", "connect/", "examples/"), cluster=True, seconds=20)
     needs = (*RELEASE, LAST_RELEASE, prepare)
-    confined = [listed(f"cluster-{under}", f"tests/cluster/run --jobs 4 --under {under}",
-                       "tests/cluster/confined.txt", *needs) for under in ("systemd", "kubernetes")]
-    halves = [cluster(f"cluster-ci-{number}", "tests/cluster/run --jobs 6",
-                      [test for test in of_tier("ci") if (topic(test) < "l") == (number == 1)],
-                      *needs) for number in (1, 2)]
+    quarters = [cluster(f"cluster-ci-{number}", "tests/cluster/run --jobs 5",
+                        [test for test in of_tier("ci") if first <= topic(test) < end], *needs)
+                for number, (first, end) in enumerate(pairwise(("", "dj", "me", "ro", "~")), 1)]
     return [
         [[ASAN, LAST_RELEASE],
          [Piece("budget", "tests/tiers/budget.py"),
@@ -112,17 +135,16 @@ def ci() -> list[Stage]:
           prepare,
           Piece("lint", f"{HUGE_PAGES} scripts/lint --self-test && scripts/lint --quick",
                 size=C_LINES)]],
-        [[Piece("units-asan", f"tests/tiers/units asan -L 'unit|fuzz' -E {LONG_UNITS}",
-                builds=(ASAN,), size=UNIT_LINES),
-          fast_mutants("mutants-fast", "asan", ASAN), failed_seeds(),
+        [[Piece("units-asan", "tests/tiers/units asan -L 'unit|fuzz' "
+                f"-E {ledger_units(UNSANITIZED_UNITS)}'|bench/'", builds=(ASAN,), size=UNIT_LINES),
+          fast_mutants("mutants-fast", "asan", ASAN), long_units(),
           simulation("simulator-asan", "asan", 101, 30, ASAN)],
          [Piece("simulator-scenarios",
                 f"{HUGE_PAGES} tests/simulation/check build/release/payledger-sim", builds=RELEASE,
-                size=len(entries("tests/simulation/check")))]],
-        [halves,
-         [*clients("-ci", "--tier ci", *needs), *confined],
-         [Piece("walks-fixed", "jepsen/run walk --fixed --jobs 4", builds=(*RELEASE, LAST_RELEASE),
-                size=len(entries("jepsen/walk-seeds.txt"))),
+                size=len(entries("tests/simulation/check"))),
+          failed_seeds("failed-seeds", "release", *RELEASE)]],
+        [quarters[:2], quarters[2:], *([piece] for piece in clients("-ci", "--tier ci", *needs)),
+         [fixed_walks("walks-fixed", slice(-CI_WALKS, None)),
           listed("cluster-asan", "PAYLEDGER_TEST_SLOW=${PAYLEDGER_TEST_SLOW:-2} "
                  "tests/cluster/run --jobs 3 --build build/asan", "tests/cluster/sanitized.txt",
                  ASAN, *needs)]]]

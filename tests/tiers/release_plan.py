@@ -18,13 +18,14 @@ ASAN_SLOWDOWN = 2
 
 JEPSEN = (*PRODUCT, "jepsen/run", "jepsen/jepsen/", "jepsen/tools/")
 SIMULATOR = (*PRODUCT, "tests/simulation/", "tests/support/")
-UNITS = (*C_TESTS, "bench/", "tests/tiers/units", "tests/skips.txt", "docs/", "*.md")
+UNITS = (*C_TESTS, "bench/", "tests/tiers/units", "tests/skips.txt", "scripts/unicode", "docs/",
+         "*.md")
 CLUSTER = (*PRODUCT, "tests/cluster/", "!tests/cluster/test_", "!tests/cluster/seconds.json",
            "!tests/cluster/tiers.txt", "tests/releases/", "tests/support/", "tests/skips.txt",
            "scripts/", "sdk/", "connect/", "examples/", "bench/", "deploy/", "monitoring/",
            "jepsen/tools/", "cluster.conf", "package.json", "docs/reference/")
 CLIENTS = (*CLUSTER, "docs/", "README.md", "*.md")
-READS_MANUAL = re.compile(r'\.md\b|\bdocs\b|(from|import) manual')
+READS_MANUAL = re.compile(r'\.md\b|\bdocs\b|(from|import) manual|scripts\W+package')
 
 
 def pack(costs: dict[str, float]) -> Iterator[tuple[tuple[str, ...], float]]:
@@ -102,6 +103,7 @@ def walks() -> Iterator[Piece]:
         yield Piece(f"walks-{index}", f"jepsen/run walk --seed $((PAYLEDGER_SEED + {first})) "
                     f"--walks {WALKS_PER_PIECE} --jobs 8", builds=(PROGRAMS, LAST_RELEASE),
                     inputs=JEPSEN, new_seed=True, seconds=240, size=WALKS_PER_PIECE)
+    yield replace(plan.fixed_walks("walks-older", slice(-plan.CI_WALKS)), inputs=JEPSEN, seconds=90)
 
 
 def ci() -> Iterator[Piece]:
@@ -155,6 +157,7 @@ def sanitizers() -> Iterator[Piece]:
     for name, build in (("asan", ASAN), ("tsan", builds.TSAN)):
         yield Piece(f"sanitizers-units-{name}", f"tests/tiers/units {name} -L unit",
                     builds=(build,), inputs=UNITS, new_seed=True, seconds=150, size=plan.UNIT_LINES)
+    yield replace(plan.failed_seeds("sanitizers-failed-seeds", "asan", ASAN), seconds=120)
     yield from cluster("sanitizers-cluster", "PAYLEDGER_TEST_SLOW=${PAYLEDGER_TEST_SLOW:-2} "
                        "tests/cluster/run --build build/asan", 6, (ASAN,),
                        lambda test: ASAN_SLOWDOWN * (test["sanitized"] and not test["long_only"]))
@@ -184,6 +187,9 @@ def fuzz() -> Iterator[Piece]:
 
 
 def roots() -> Iterator[Piece]:
+    for under in ("systemd", "kubernetes"):
+        yield plan.listed(f"cluster-{under}", f"tests/cluster/run --jobs 4 --under {under}",
+                          "tests/cluster/confined.txt", PROGRAMS)
     for version in (12, 13):
         for step in ("readme", "packages"):
             yield Piece(f"roots-{version}-{step}", f"tests/roots/run {version} {step}", seconds=360)
