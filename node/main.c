@@ -423,6 +423,7 @@ static enum exit_status config_use(const struct verb *verb, struct invocation *i
     }
     const char *stable_leader = getenv("PAYLEDGER_TEST_STABLE_LEADER");
     config->stable_leader = stable_leader != NULL && strcmp(stable_leader, "1") == 0;
+    config->slow_leader_stays = stable_leader != NULL && strcmp(stable_leader, "2") == 0;
     log_set_level(config->log);
     log_set_format(config->log_format);
     if (survivor_needs_import(config, verb->run == check, args_has(&invocation->args, "--full"))) {

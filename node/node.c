@@ -433,7 +433,7 @@ enum exit_status node_run(struct config *config, char **argv)
     }
     log_info(PART, "payledgerd " PAYLEDGER_VERSION ", supports feature levels %u to %u",
              (unsigned)LEVEL_OLDEST, (unsigned)LEVEL_NEWEST);
-    if (config->stable_leader) {
+    if (config->stable_leader || config->slow_leader_stays) {
         log_info(PART,
                  "PAYLEDGER_TEST_STABLE_LEADER is set: failover is slow; use it only in tests");
     }

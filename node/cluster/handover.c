@@ -319,7 +319,7 @@ static void slow_look(struct node *node, uint64_t now_ns)
     }
     node->handover->slow = slow;
     const uint32_t heir = slow && node->role == ROLE_LEADER ? handover_heir(node, now_ns) : 0;
-    if (heir != 0 && handover_is_due(node, now_ns)) {
+    if (heir != 0 && !node->config->slow_leader_stays && handover_is_due(node, now_ns)) {
         hand_over(node, now_ns, heir, "too slow to lead");
     }
 }

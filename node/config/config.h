@@ -73,6 +73,7 @@ struct config {
     /* For tests on a crowded machine: a slow or briefly silent leader is not replaced. Set by
      * PAYLEDGER_TEST_STABLE_LEADER=1; no file can set it. */
     bool stable_leader;
+    bool slow_leader_stays; /* the value 2: timeouts apply, but a slow leader does not hand over */
 };
 
 enum { CONFIG_ERROR_BYTES = 512 };

@@ -26,6 +26,7 @@ SLOW = float(os.environ.get("PAYLEDGER_TEST_SLOW", "1"))
 # Run.deadline). On a crowded machine, work takes this much longer.
 PATIENCE = 3
 STABLE_LEADER = "PAYLEDGER_TEST_STABLE_LEADER"
+SLOW_LEADER_STAYS = 2  # a value of stable_leader: real timeouts, but no handover when starved
 LOG_TAIL_LINES = 30
 
 # After a test, a larger ledger is checked but not rebuilt, which would take too long.

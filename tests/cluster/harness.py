@@ -24,7 +24,7 @@ import traceback
 
 import tiers
 from client import Client
-from cluster import STABLE_LEADER, Cluster, patient, slow, stop_everything
+from cluster import SLOW_LEADER_STAYS, STABLE_LEADER, Cluster, patient, slow, stop_everything
 from cpu_time import cpu_seconds
 from jobs import ALONE, run_jobs
 from machines import Unavailable
@@ -56,6 +56,13 @@ class Case:
     @property
     def name(self):
         return f"{self.topic}/{self.function.__name__}"
+
+    @property
+    def stable_leader(self):
+        """A neighbor can starve any leader, so only a topic that runs alone lets it hand over."""
+        if not self.real_timeouts:
+            return True
+        return False if self.topic in ALONE else SLOW_LEADER_STAYS
 
     def description(self):
         # A new test or deadline must run with --long even before its cost is recorded.
@@ -340,7 +347,7 @@ def run_all(chosen, options):
     with report_directory() as reports:
         for case_, following in zip(chosen, [*chosen[1:], None]):
             ends_topic = following is None or following.topic != case_.topic
-            run = Run(options, shared, not case_.real_timeouts)
+            run = Run(options, shared, case_.stable_leader)
             verdict = run_one(case_, run, ends_topic, reports)
             if verdict == "FAILED":
                 failed.append(case_.name)

@@ -128,15 +128,23 @@ async def pauses_cause_no_election(run):
         assert await terms(cluster) == before, f"an election after pausing {list(numbers)}"
 
 
-@case()
-async def a_starved_leader_stays(run):
-    cluster = await run.started()
+async def check_starved_leader(cluster):
     leader, before = await cluster.wait_leader(), await terms(cluster)
     for _ in range(20):  # more than twice PACE_WINDOW_MS
         await pause(cluster, [leader], 0.3)
         await asyncio.sleep(0.05)
     assert await terms(cluster) == before
     assert "too slow to lead" not in cluster.log_text(leader)
+
+
+@case()
+async def a_starved_leader_stays(run):
+    await check_starved_leader(await run.started())
+
+
+@case(60, real_timeouts=True)
+async def a_starved_leader_stays_with_real_timeouts(run):
+    await check_starved_leader(await run.started(raft="election_timeout_ms = 5000"))
 
 
 @case(60)

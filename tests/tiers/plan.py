@@ -1,8 +1,7 @@
 """What scripts/test runs by default, with --ci and with --faults.
 
-Each tier builds first, then computes, and then tests real processes, so that no build runs
-beside those. Only a few tests compile or link something small. tests/cluster/tiers.txt places the
-cluster tests.
+Each tier builds first, so that no build runs beside tests of real processes. Only a few tests
+compile or link something small. tests/cluster/tiers.txt places the cluster tests.
 """
 import functools
 import json
@@ -142,8 +141,10 @@ def ci() -> list[Stage]:
          [Piece("simulator-scenarios",
                 f"{HUGE_PAGES} tests/simulation/check build/release/payledger-sim", builds=RELEASE,
                 size=len(entries("tests/simulation/check"))),
-          failed_seeds("failed-seeds", "release", *RELEASE)]],
-        [quarters[:2], quarters[2:], *([piece] for piece in clients("-ci", "--tier ci", *needs)),
+          failed_seeds("failed-seeds", "release", *RELEASE)],
+         # Their idle nodes would use more CPU time in the next stage, which lasts longer.
+         *([piece] for piece in clients("-ci", "--tier ci", *needs))],
+        [quarters[:2], quarters[2:],
          [fixed_walks("walks-fixed", slice(-CI_WALKS, None)),
           listed("cluster-asan", "PAYLEDGER_TEST_SLOW=${PAYLEDGER_TEST_SLOW:-2} "
                  "tests/cluster/run --jobs 3 --build build/asan", "tests/cluster/sanitized.txt",
