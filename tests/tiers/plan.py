@@ -17,6 +17,7 @@ from piece import TOP, Piece, Stage
 LONG_UNITS = ("model", "scrub", "scrub_old_rows", "scrub_random", "store_keys")
 # Only the release tier runs these under a sanitizer.
 UNSANITIZED_UNITS = (*LONG_UNITS, "model_cards", "store_changes", "level", "approval", "trail")
+TOPIC_BORDERS = ("", "dj", "missing_", "ro", "~")  # they balance the two lanes of cluster tests
 CI_WALKS = 8  # the newest of the fixed seeds
 UNIT_LINES = lines("*.c", "tests/unit")
 LIVE_RUNS = "jepsen/run matrix --budget 15m --time 29 --rate 200 --skip-missing"
@@ -123,7 +124,7 @@ def ci() -> list[Stage]:
     needs = (*RELEASE, LAST_RELEASE, prepare)
     quarters = [cluster(f"cluster-ci-{number}", "tests/cluster/run --jobs 5",
                         [test for test in of_tier("ci") if first <= topic(test) < end], *needs)
-                for number, (first, end) in enumerate(pairwise(("", "dj", "me", "ro", "~")), 1)]
+                for number, (first, end) in enumerate(pairwise(TOPIC_BORDERS), 1)]
     return [
         [[ASAN, LAST_RELEASE],
          [Piece("budget", "tests/tiers/budget.py"),
