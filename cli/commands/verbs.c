@@ -98,9 +98,15 @@ static const struct option pay_options[] = {
     PAY_LEGS_OPTIONS,
     OPTIONS_END};
 
+#define FORCE_HOLD_OPTION                                                                          \
+    {                                                                                              \
+        "--force", NULL, false, "hold even on a frozen account or beyond its overdraft limit"      \
+    }
+
 static const struct option hold_options[] = {
     DRY_RUN_OPTION,
     USE_EXPIRING_OPTION,
+    FORCE_HOLD_OPTION,
     {"--for", "SPAN", false,
      "time until the hold expires: 30s, 90m, 36h, 7d (default 7d, at most 400d)"},
     {"--id", "UUID", false, "hold id, a UUID (default: generated)"},
@@ -147,6 +153,7 @@ static const struct option capture_all_options[] = {FOLLOW_OPTIONS, EFFECTIVE_AT
 static const struct option raise_options[] = {
     {"--for", "SPAN", false, "hold for at least this long from now: 30s, 90m, 36h, 7d"},
     FOLLOW_OPTIONS,
+    FORCE_HOLD_OPTION,
     OPTIONS_END};
 
 static const struct option batch_options[] = {

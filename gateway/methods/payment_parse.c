@@ -97,10 +97,9 @@ static void form_check(struct fields *fields)
         return;
     }
     if (fields_has(fields, PAYMENT_FORCE) && !fields_has(fields, PAYMENT_REFUND) &&
-        (fields_has(fields, PAYMENT_HOLD_SECONDS) || fields_has(fields, PAYMENT_RELEASE) ||
-         fields_has(fields, PAYMENT_RAISES) || fields_has(fields, PAYMENT_LOWERS))) {
+        (fields_has(fields, PAYMENT_RELEASE) || fields_has(fields, PAYMENT_LOWERS))) {
         fields_fail(fields, PAYMENT_FORCE, CODE_FIELDS_EXCLUSIVE,
-                    "only a payment, a capture or a refund can be forced");
+                    "a release or a lowering cannot be forced");
     }
     if (names_original(fields)) {
         follower_check(fields);

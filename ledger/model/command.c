@@ -6,6 +6,7 @@
 #include "ledger/model/command.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/model/codec.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/extras.h"
@@ -181,7 +182,7 @@ static void follower_write(struct buffer *out, const struct payment *payment)
 /* The second byte of a payment that follows no other, and the seconds of a hold. */
 static void special_write(struct buffer *out, const struct payment *payment)
 {
-    write_u8(out, payment_is_plain(payment) ? HAS_FORCE : payment_kinds[payment->kind].flags);
+    write_u8(out, payment_kinds[payment->kind].flags | (payment->force ? HAS_FORCE : 0));
     if (payment->kind == KIND_HOLD) {
         assert(payment->hold_seconds >= 1 && payment->hold_seconds <= HOLD_SECONDS_MAX);
         write_varint(out, payment->hold_seconds);
@@ -313,8 +314,9 @@ static enum status special_read(struct reader *reader, struct payment *payment, 
 /* A forced payment, a hold or an expiry. */
 static enum status unlinked_read(struct reader *reader, struct payment *payment, uint8_t flags)
 {
-    payment->force = payment_is_plain(payment);
-    return flags == (payment->force ? HAS_FORCE : payment_kinds[payment->kind].flags) &&
+    payment->force =
+        payment->kind == KIND_HOLD ? (flags & HAS_FORCE) != 0 : payment_is_plain(payment);
+    return flags == (payment_kinds[payment->kind].flags | (payment->force ? HAS_FORCE : 0)) &&
                    payment->legs_count > 0 &&
                    (payment->kind != KIND_HOLD ||
                     (read_number(reader, HOLD_SECONDS_MAX, &payment->hold_seconds) &&
@@ -327,7 +329,7 @@ static enum status unlinked_read(struct reader *reader, struct payment *payment,
 static bool follower_flags_fit(const struct payment *payment)
 {
     const bool needs_amounts = payment->kind == KIND_LOWER || payment_is_forced_capture(payment);
-    return IMPLIES(payment->force, payment->kind == KIND_REFUND || payment->kind == KIND_CAPTURE) &&
+    return IMPLIES(payment->force, !payment_only_frees(payment)) &&
            IMPLIES(needs_amounts, payment->has_amounts || !payment->has_legs) &&
            IMPLIES(payment_releases(payment), !payment->has_amounts) &&
            IMPLIES(payment->kind == KIND_END, payment->has_legs);
@@ -532,7 +534,9 @@ uint32_t command_level(const struct command *command)
 {
     const struct command_row *row = command_row(command->kind);
     if (command->kind == COMMAND_PAYMENT && payment_forces_debit(&command->payment)) {
-        return LEVEL_CARDS;
+        return payment_reserves(&command->payment) && !MUTANT("hold-forced-below-level")
+                   ? LEVEL_ADVICE
+                   : LEVEL_CARDS;
     }
     uint32_t level = command_has_odd_reference(command) ? LEVEL_REFERENCE_FORMS : row->level;
     for (uint32_t i = 0; i < row->fields_count; i++) {

@@ -28,7 +28,8 @@ enum {
     LEVEL_BOOKS = 4,           /* zone, future_seconds, `period` in may, restores_unapproved */
     LEVEL_CARDS = 5,           /* ledger/rules/cards/ and ledger/rules/credit/ */
     LEVEL_ABORTED_CHECKED = 5, /* a used id after a batch's refused item makes the batch void */
-    LEVEL_NEWEST = 5 + NEXT_LEVELS
+    LEVEL_ADVICE = 6,          /* force on holds and raises, date_expiries, `rate` in may */
+    LEVEL_NEWEST = 6 + NEXT_LEVELS
 };
 
 #endif

@@ -132,7 +132,7 @@ struct payment {
     uint8_t step; /* enum payment_step; as a client asks for one, it has nothing else but the id */
     /* Of one that follows: the client gave the amounts, or else takes all that is left. */
     bool has_amounts;
-    /* Of a payment, capture or refund: it ignores freezes and overdraft limits. */
+    /* It ignores freezes and overdraft limits. Never set in what only frees held money. */
     bool force;
     /* And: the legs are whole, as the leader found them. Else only their amounts mean anything. */
     bool has_legs;
@@ -201,7 +201,7 @@ static inline uint32_t payment_main_side(const struct payment *payment)
     return 2 * (payment->legs_count - 1) + (payment->kind == KIND_REFUND ? 1 : 0);
 }
 
-/* A forced payment or capture. A forced refund has its own permission and its own rules. */
+/* A forced payment, hold, raise or capture. A forced refund has its own permission and rules. */
 static inline bool payment_forces_debit(const struct payment *payment)
 {
     return payment->force && payment->kind != KIND_REFUND;

@@ -36,9 +36,9 @@ enum status misfit_find(struct store_txn *txn, const struct decision *refusal,
     }
     if (refusal->code == CODE_HOLD_ENDED) {
         /* A forced capture may have come long after the end. */
-        misfit->ended_ns = command.payment.force ? 0
-                           : has_ender           ? found->time_ns
-                                                 : hold_ends_ns(&command.payment, found->time_ns);
+        misfit->ended_ns = payment_is_forced_capture(&command.payment) ? 0
+                           : has_ender                                 ? found->time_ns
+                                       : hold_ends_ns(&command.payment, found->time_ns);
         return STATUS_OK;
     }
     misfit->status = found->code != CODE_OK ? MISFIT_REFUSED : MISFIT_TAKEN;

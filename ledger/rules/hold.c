@@ -165,7 +165,7 @@ static bool none_frozen(const struct payment *payment, const struct plan *plan,
     if (payment->use_expiring && payment->kind != KIND_REFUND) {
         return spending_none_frozen(payment, plan, decision);
     }
-    for (uint32_t side = 0; side < 2 * payment->legs_count; side++) {
+    for (uint32_t side = 0; !payment->force && side < 2 * payment->legs_count; side++) {
         const struct account *account = &plan->accounts[plan->side_account[side]];
         const bool held_longer = payment->extends && (side % 2 == 1) == account->debit_normal;
         if (account->state == ACCOUNT_FROZEN && (held_longer || promised(plan, side) > 0)) {
@@ -178,7 +178,7 @@ static bool none_frozen(const struct payment *payment, const struct plan *plan,
 
 bool hold_allows(const struct payment *payment, const struct plan *plan, struct decision *decision)
 {
-    if (payment->force) {
+    if (payment->force && !payment_reserves(payment)) { /* it waits for approval */
         return counters_fit(payment, plan, decision);
     }
     if (!raises_fit(payment, plan, decision) || !counters_fit(payment, plan, decision) ||
@@ -189,7 +189,8 @@ bool hold_allows(const struct payment *payment, const struct plan *plan, struct 
         const struct account *account = &plan->accounts[plan->side_account[side]];
         const u128 more = promised(plan, side);
         const i128 available = account_available(account);
-        if (account->overdraft_kind != OVERDRAFT_UNLIMITED && more > 0 && available < 0) {
+        if (account->overdraft_kind != OVERDRAFT_UNLIMITED && more > 0 && available < 0 &&
+            (!payment->force || (account->main != 0 && !MUTANT("forced-hold-overdraws-credit")))) {
             decision->available = available + (i128)more;
             decision->needed = more;
             return refuse(decision, CODE_INSUFFICIENT_FUNDS,

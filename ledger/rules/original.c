@@ -281,7 +281,7 @@ static bool gross_fits(const struct payment *payment, const struct original *hol
         const u128 left = payment->kind == KIND_RAISE ? 0 : amount_left(hold, i);
         const u128 amount = payment->legs[i].amount;
         if (amount > left && gross + amount - left >= AMOUNT_LIMIT &&
-            (payment->force || followed->lowered[i] > 0)) {
+            (payment->kind == KIND_CAPTURE || followed->lowered[i] > 0)) {
             decision->leg = i;
             decision->needed = amount;
             decision->available = (i128)(AMOUNT_LIMIT - 1 + left) - (i128)gross;
@@ -368,7 +368,8 @@ bool original_allows(struct view *view, const struct payment *payment, struct de
         !amounts_are_implied(payment, &original)) {
         return refuse(decision, CODE_INTERNAL, FIELD_NONE);
     }
-    if (payment->kind != KIND_REFUND && !payment->force &&
+    if (payment->kind != KIND_REFUND && !payment_is_forced_capture(payment) &&
+        !(payment->force && MUTANT("forced-raise-revives")) &&
         !is_still_held(view, payment, &original, decision)) {
         return false;
     }

@@ -30,9 +30,9 @@ WRAPPERS = {
                 "Posts a hold, in full by default, and releases the rest unless keep is set"),
     "raise": ("id raise", "amount amounts hold_seconds" + ANY_PAYMENT, False,
               "Adds to a hold, extends it, or both"),
-    "reserve": ("id hold_seconds", LEGS, False,
+    "reserve": ("id hold_seconds", LEGS + " force", False,
                 "Creates a hold. It fails with hold_ended if the hold of this id has ended"),
-    "reserve_more": ("id raise", "amount amounts hold_seconds" + ANY_PAYMENT, False,
+    "reserve_more": ("id raise", "amount amounts hold_seconds" + ANY_PAYMENT + " force", False,
                      "Adds to a hold, extends it, or both. It fails with hold_ended if the hold "
                      "has ended"),
     "lower": ("id lower", "amount amounts" + ANY_PAYMENT, False,

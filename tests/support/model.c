@@ -252,7 +252,9 @@ void model_judge(struct model *model, struct model_books *books,
     model_sight_note(model, command);
     const bool is_whole = whole_find(model, books, command, &whole, outcome);
     whole.forced = model_forced(model, command);
-    whole.passes_expiry = payment->force && model_is_unbound(model, command->sender);
+    whole.passes_expiry = payment->force && payment->hold_seconds == 0 &&
+                          payment->follows != FIELD_RAISE &&
+                          model_is_unbound(model, command->sender);
     if (is_whole && model_may_pay(model, command, &whole, outcome) &&
         model_window_allows(model, command, outcome) &&
         model_conditions_seen(model_seen_by(model, command->sender), payment, outcome)) {

@@ -291,7 +291,8 @@ static bool check_held(const struct model *model, const struct model_posted *hol
 {
     const enum payment_status status = status_of(model, hold);
     whole->is_late = status != PAYMENT_HELD;
-    if (whole->force || (status == PAYMENT_HELD && outcome->time_ns < hold->ends_ns)) {
+    if ((whole->force && whole->follows == FIELD_CAPTURE) ||
+        (status == PAYMENT_HELD && outcome->time_ns < hold->ends_ns)) {
         return true;
     }
     outcome->owner = newest_capture(model, hold);

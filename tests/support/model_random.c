@@ -11,7 +11,8 @@ enum {
     OPERATIONS_AT_LEVEL_1 = 1000,
     OPERATIONS_BELOW_LEVEL_3 = 2000,
     OPERATIONS_BELOW_LEVEL_4 = 3000,
-    OPERATIONS_BELOW_LEVEL_5 = 4000
+    OPERATIONS_BELOW_LEVEL_5 = 4000,
+    OPERATIONS_BELOW_LEVEL_6 = 5000
 };
 
 void model_world_open(struct model_world *world, uint64_t ids_max)
@@ -176,9 +177,10 @@ static void random_extras(struct model_world *world, struct model_payment *payme
 }
 
 /* Drops `force` and `use_expiring` where the payment's form does not allow them. */
-static void cards_fit(struct model_payment *payment)
+static void cards_fit(const struct model_world *world, struct model_payment *payment)
 {
-    payment->force = payment->force && payment->hold_seconds == 0 && !model_is_sweep(payment);
+    payment->force = payment->force && (payment->hold_seconds == 0 || world->model.level >= 6) &&
+                     !model_is_sweep(payment);
     payment->use_expiring =
         payment->use_expiring && payment->short_form && !model_is_sweep(payment);
 }
@@ -219,7 +221,7 @@ static struct model_payment *payment_make(struct model_world *world)
     }
     payment->force = world->model.level >= 5 && model_one_in(world, 20);
     payment->use_expiring = world->model.level >= 5 && model_one_in(world, 5);
-    cards_fit(payment);
+    cards_fit(world, payment);
     random_metadata(world, payment);
     world->payments[payment->id] = payment;
     return payment;
@@ -286,7 +288,9 @@ static struct model_payment *follow_make(struct model_world *world)
     assert_true(payment->id < world->ids_max);
     payment->follows = follows;
     payment->all_captures = all_captures;
-    payment->force = follows == FIELD_REFUND && model_one_in(world, 5);
+    payment->force =
+        (follows == FIELD_REFUND || (follows == FIELD_RAISE && world->model.level >= 6)) &&
+        model_one_in(world, 5);
     payment->original = 1 + (model_one_in(world, 50) ? world->ids_max - 1 : original);
     const struct model_payment *first = original < world->ids_max
                                             ? world->payments[original]
@@ -419,7 +423,7 @@ void model_payment_vary(struct model_world *world, struct model_payment *payment
     payment->short_form =
         payment->short_form ||
         (payment->use_expiring && payment->legs_count == 1 && !model_one_in(world, 8));
-    cards_fit(payment);
+    cards_fit(world, payment);
 }
 
 /* An id that was sent before: applied, refused, in flight or lost. */
@@ -532,7 +536,8 @@ static struct model_command random_other(struct model_world *world)
 
 struct model_command model_random_command(struct model_world *world)
 {
-    const uint64_t level = world->operations > OPERATIONS_BELOW_LEVEL_5   ? 5
+    const uint64_t level = world->operations > OPERATIONS_BELOW_LEVEL_6   ? 6
+                           : world->operations > OPERATIONS_BELOW_LEVEL_5 ? 5
                            : world->operations > OPERATIONS_BELOW_LEVEL_4 ? 4
                            : world->operations > OPERATIONS_BELOW_LEVEL_3 ? 3
                            : world->operations > OPERATIONS_AT_LEVEL_1    ? 2

@@ -1,5 +1,5 @@
 /*
- * Random commands of feature level 5, among a few accounts of the first currency so that they meet:
+ * Random commands of levels 5 and 6, among a few accounts of the first currency so that they meet:
  * expiring credit, purchases, holds and all that can follow them, and limits that change.
  */
 #include "tests/support/model_world.h"
@@ -229,7 +229,7 @@ static void first_draw(struct model_world *world, struct model_payment *payment)
         payment->conditions[0] =
             (struct condition){.side = (uint8_t)model_below(world, 2), .has_min = true, .min = 100};
     }
-    if (!payment->force && model_one_in(world, what < 5 ? 10 : 2)) {
+    if ((!payment->force || world->model.level >= 6) && model_one_in(world, what < 5 ? 10 : 2)) {
         payment->hold_seconds = 1 + model_below(world, 20);
     }
     payment->short_form = payment->legs_count == 1;
@@ -291,8 +291,9 @@ static void follower_draw(struct model_world *world, struct model_payment *payme
                                        FIELD_RAISE,   FIELD_RAISE,   FIELD_LOWER,   FIELD_LOWER,
                                        FIELD_LOWER,   FIELD_RELEASE};
     const enum field follows = payment->follows = PICK(world, kinds);
-    payment->force =
-        (follows == FIELD_REFUND || follows == FIELD_CAPTURE) && model_one_in(world, 3);
+    payment->force = (follows == FIELD_REFUND || follows == FIELD_CAPTURE ||
+                      (follows == FIELD_RAISE && world->model.level >= 6)) &&
+                     model_one_in(world, 3);
     payment->all_captures = follows == FIELD_REFUND && model_one_in(world, 4);
     const struct model_posted *original = original_draw(world, payment);
     payment->original = original->id + 1;

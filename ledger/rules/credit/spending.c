@@ -151,6 +151,7 @@ static bool side_is_barred(const struct payment *payment, const struct plan *pla
     const uint32_t leg = side / 2;
     const bool is_source = side % 2 == 0 && payment_party_leg(payment, leg) != leg;
     if (payment->force && (plan->payer == NULL || MUTANT("user-forces-expired")) &&
+        (!payment_reserves(payment) || MUTANT("forced-hold-passes-expiry")) &&
         (!is_source || payment->kind == KIND_REFUND)) {
         return false;
     }
