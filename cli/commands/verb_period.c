@@ -1,11 +1,11 @@
-/* period close|reopen|window|future|zone|show */
+/* period close|reopen|window|future|zone|date-expiries|show */
 #include "cli/commands/verbs.h"
 #include "cli/console/list.h"
 #include "cli/console/point.h"
 
 #include <string.h>
 
-static void settings_print(struct console *console, const struct zone *zone)
+static void settings_print(struct console *console, const struct zone *zone, bool dates_expiries)
 {
     const struct period_settings *settings = &console->books.settings;
     char time[ZONE_TIME_BYTES];
@@ -24,6 +24,9 @@ static void settings_print(struct console *console, const struct zone *zone)
     }
     if (settings->zone[0] != '\0') {
         (void)fprintf(console->out, "the books' time zone is %s\n", settings->zone);
+    }
+    if (dates_expiries) {
+        (void)fprintf(console->out, "unused credit is booked in the period in which it ends\n");
     }
 }
 
@@ -97,6 +100,34 @@ static enum client_exit zone_write(struct console *console)
     return CLIENT_DONE;
 }
 
+static enum client_exit dating_write(struct console *console)
+{
+    const char *word = console->args.words[0];
+    if (strcmp(word, "on") != 0 && strcmp(word, "off") != 0) {
+        return console_usage(console, "%.80s: must be on or off", word);
+    }
+    struct json_writer writer = console_params(console);
+    json_field_boolean(&writer, "date_expiries", strcmp(word, "on") == 0);
+    json_object_close(&writer);
+    return CLIENT_DONE;
+}
+
+/* A backlog of expiries can delay a close for much longer than the default timeout. */
+static enum client_exit period_call(struct console *console, const char *method,
+                                    struct reply *reply)
+{
+    uint32_t rounds =
+        args_has(&console->args, "--timeout") ? 1 : CLIENT_TIMEOUT_MS_MAX / CLIENT_TIMEOUT_MS;
+    enum call_end sent = CALL_REFUSED;
+    enum client_exit end = console_send(console, method, &sent, reply);
+    while (end == CLIENT_DONE && sent == CALL_UNREACHABLE && --rounds > 0 &&
+           strstr(caller_reason(console->caller), "date_expiries") != NULL) {
+        (void)fprintf(console->errors, "note: waiting for the expiries of this period\n");
+        end = console_send(console, method, &sent, reply);
+    }
+    return end == CLIENT_DONE ? console_end(console, sent, reply) : end;
+}
+
 /* ---- pending payments in the closed period -------------------------------------------------- */
 
 struct stranded {
@@ -163,11 +194,13 @@ enum client_exit period_run(struct console *console)
         json_object_close(&writer);
     } else if (closes || strcmp(action, "reopen") == 0) {
         end = boundary_write(console, closes);
+    } else if (strcmp(action, "date-expiries") == 0) {
+        end = dating_write(console);
     } else {
         end = names_zone ? zone_write(console) : span_write(console, strcmp(action, "future") == 0);
     }
     struct reply reply;
-    end = end == CLIENT_DONE ? console_call(console, shows ? "period.get" : "period.set", &reply)
+    end = end == CLIENT_DONE ? period_call(console, shows ? "period.get" : "period.set", &reply)
                              : end;
     if (end != CLIENT_DONE) {
         return end;
@@ -179,7 +212,7 @@ enum client_exit period_run(struct console *console)
         if (!shows) {
             done_print(console, reply.result);
         }
-        settings_print(console, &zone);
+        settings_print(console, &zone, member_boolean(reply.result, "date_expiries"));
     }
     (void)fflush(console->out);
     if (is_known && (shows || names_zone)) {

@@ -308,6 +308,8 @@ static bool period_message(const struct outcome *outcome, struct buffer *out)
             ? "effective_at is further from ledger time than this user may set it; period.get "
               "returns the window"
         : outcome->kind != COMMAND_PERIOD_SET ? NULL
+        : outcome->field == FIELD_DATE_EXPIRIES
+            ? "credit that ended in this period is still being expired: send the close again"
         : outcome->code == CODE_NOT_NOW ? "closed_before is later than ledger time: a period can "
                                           "be closed only after it has ended"
         : outcome->code == CODE_CHANGED_MEANWHILE

@@ -198,6 +198,8 @@ struct period_set {
     uint64_t if_seq;
     uint64_t future_seconds;
     struct text zone; /* empty: removes it */
+    bool date_expiries;
+    bool has_date_expiries;
     bool has_future_seconds;
     bool has_zone;
     bool has_closed_before;

@@ -74,6 +74,7 @@ enum field {
     FIELD_PAYS = 64,
     FIELD_EXPIRES_AT = 65,
     FIELD_EXPIRES_TO = 66,
+    FIELD_DATE_EXPIRIES = 67,
     FIELD_COUNT
 };
 

@@ -16,7 +16,7 @@
 enum {
     ROW_DEBIT_NORMAL = 1,
     ROW_UNLIMITED = 2,
-    ROW_LIMIT = 4,           /* the overdraft limit is there, else it is 0 */
+    ROW_LIMIT = 4,           /* the overdraft limit, or with ROW_EXPIRING `unused`; else it is 0 */
     ROW_HELD = 8,            /* held counters are there, else they are 0 */
     ROW_WIDE_NUMBERS = 16,   /* seqs, term and number of entries have 8 bytes, else 4 */
     ROW_CHANGED = 32,        /* the seq of the newest change is there, else it is 0 */
@@ -167,7 +167,7 @@ static unsigned flags_of(const struct account *account)
            (held > UINT64_MAX ? ROW_WIDE_HELD : 0U) |
            (account->metadata_seq != 0 ? ROW_METADATA : 0U) |
            (account->tier_seq != 0 ? ROW_TIER
-            : account->main != 0   ? ROW_EXPIRING
+            : account->main != 0   ? ROW_EXPIRING | (account->unused != 0 ? ROW_LIMIT : 0U)
                                    : 0U);
 }
 
@@ -242,7 +242,7 @@ __attribute__((flatten)) size_t account_row_write(uint8_t row[ACCOUNT_ROW_BYTES_
         at = counter_put(at, held_bytes(flags), u192_of(account->credits_held));
     }
     if ((flags & ROW_LIMIT) != 0) {
-        put_u128(at, account->overdraft_limit);
+        put_u128(at, account->main != 0 ? account->unused : account->overdraft_limit);
         at += 16;
     }
     memcpy(at, account->id, account->id_size);
@@ -274,7 +274,11 @@ static void amounts_decode(const uint8_t *at, unsigned flags, struct account *ac
         account->debits_held = u192_low(counter_get(&at, held_bytes(flags)));
         account->credits_held = u192_low(counter_get(&at, held_bytes(flags)));
     }
-    account->overdraft_limit = (flags & ROW_LIMIT) != 0 ? get_u128(at) : 0;
+    account->overdraft_limit = 0;
+    if ((flags & ROW_LIMIT) != 0) {
+        *((flags & ROW_EXPIRING) != 0 ? &account->unused : &account->overdraft_limit) =
+            get_u128(at);
+    }
 }
 
 __attribute__((flatten)) void account_row_decode(struct text row, uint64_t number,
@@ -301,6 +305,7 @@ __attribute__((flatten)) void account_row_decode(struct text row, uint64_t numbe
         account->expires_to = get_u64(terms + 8);
         account->expires_ns = (int64_t)get_u64(terms + 16);
         account->due_ns = (int64_t)get_u64(terms + 24);
+        account->unused = 0;
     }
     account->debit_normal = (flags & ROW_DEBIT_NORMAL) != 0;
     account->overdraft_kind = (flags & ROW_UNLIMITED) != 0 ? OVERDRAFT_UNLIMITED : OVERDRAFT_LIMIT;

@@ -230,20 +230,25 @@ bool zone_name_valid(struct text name)
 
 /* A bit of changed_seq. Without the settings of level 4, the bytes are those that 0.3.0 reads. */
 #define PERIOD_EXTENDED (UINT64_C(1) << 63)
+/* A bit of zone_seq: dated_from_ns follows the zone. */
+#define PERIOD_DATED (UINT64_C(1) << 63)
 
 struct text period_settings_bytes(const struct period_settings *settings,
                                   uint8_t room[PERIOD_BYTES_MAX])
 {
-    const bool extended = (settings->future_seconds | settings->zone_seq) != 0;
+    const bool dated = settings->dated_from_ns != 0;
+    const bool extended = dated || (settings->future_seconds | settings->zone_seq) != 0;
     const size_t zone_size = strlen(settings->zone);
     put_u64(room, (uint64_t)settings->closed_before_ns);
     put_u64(room + 8, settings->window_seconds);
     put_u64(room + 16, settings->changed_seq | (extended ? PERIOD_EXTENDED : 0));
     put_u64(room + 24, settings->future_seconds);
-    put_u64(room + 32, settings->zone_seq);
+    put_u64(room + 32, settings->zone_seq | (dated ? PERIOD_DATED : 0));
     room[40] = (uint8_t)zone_size;
     memcpy(room + 41, settings->zone, zone_size);
-    return (struct text){.data = (const char *)room, .size = extended ? 41 + zone_size : 24};
+    put_u64(room + 41 + zone_size, (uint64_t)settings->dated_from_ns);
+    return (struct text){.data = (const char *)room,
+                         .size = extended ? 41 + zone_size + (dated ? 8 : 0) : 24};
 }
 
 bool period_settings_read(struct reader *reader, struct period_settings *settings)
@@ -260,6 +265,10 @@ bool period_settings_read(struct reader *reader, struct period_settings *setting
     const struct text zone = read_text(reader, ZONE_NAME_BYTES_MAX);
     if (!reader->failed && zone.size > 0) {
         memcpy(settings->zone, zone.data, zone.size);
+    }
+    if ((settings->zone_seq & PERIOD_DATED) != 0) {
+        settings->zone_seq &= ~PERIOD_DATED;
+        settings->dated_from_ns = (int64_t)read_u64(reader);
     }
     return !reader->failed && zone_name_valid(zone);
 }

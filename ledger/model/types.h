@@ -90,11 +90,12 @@ struct account {
     uint64_t entries_count;
     uint64_t history_seq[HISTORY_LEVELS];
     char tier[TIER_BYTES_MAX];
-    /* The number of its main account. 0: it does not expire, and the next three mean nothing. */
+    /* The number of its main account. 0: it does not expire, and the next four mean nothing. */
     uint64_t main;
     uint64_t expires_to; /* number */
     int64_t expires_ns;
     int64_t due_ns; /* its key in table `expiries`; 0: it is not there */
+    u128 unused; /* the amount of its dated expiry, if money has returned since its end; else 0 */
 };
 
 static inline bool account_has_expired(const struct account *account, int64_t time_ns)
@@ -112,6 +113,7 @@ struct period_settings {
     uint64_t future_seconds;
     uint64_t zone_seq;                  /* of the newest change of the zone */
     char zone[ZONE_NAME_BYTES_MAX + 1]; /* padded with zeros */
+    int64_t dated_from_ns; /* date_expiries covers credit that ends from this time on; 0: off */
 };
 
 /* Checks only the spelling, because the nodes' zone databases may differ. Empty means no zone. */

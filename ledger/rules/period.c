@@ -3,6 +3,7 @@
 
 #include "base/mutant.h"
 #include "ledger/model/commands.h"
+#include "ledger/rules/credit/expiry.h"
 #include "ledger/rules/sight.h"
 
 #include <string.h>
@@ -65,8 +66,22 @@ bool period_set_seen(struct view *view, const struct command *command, struct se
     seen->command.period_set.closed_before_ns = settings->closed_before_ns;
     seen->command.period_set.window_seconds = settings->window_seconds;
     seen->command.period_set.future_seconds = settings->future_seconds;
+    seen->command.period_set.date_expiries = settings->dated_from_ns != 0;
     seen->command.period_set.zone = text_of(settings->zone);
     return true;
+}
+
+/* Credit that ends exactly at the boundary belongs to the period before it. */
+static bool close_waits(struct view *view, const struct period_set *set)
+{
+    const struct period_settings *settings = period_settings(view);
+    const bool dates = set->has_date_expiries ? set->date_expiries : settings->dated_from_ns != 0;
+    struct row_key key = {0};
+    int64_t due_ns = 0;
+    uint64_t number = 0;
+    return dates && set->has_closed_before && set->closed_before_ns > settings->closed_before_ns &&
+           expiry_next(view, &key, &due_ns, &number) &&
+           due_ns <= set->closed_before_ns - (MUTANT("close-passes-last-expiry") ? 1 : 0);
 }
 
 enum code period_set_decide(struct view *view, const struct command *command,
@@ -89,6 +104,10 @@ enum code period_set_decide(struct view *view, const struct command *command,
         decision->field = FIELD_CLOSED_BEFORE;
         return CODE_NOT_NOW;
     }
+    if (close_waits(view, set)) {
+        decision->field = FIELD_DATE_EXPIRIES;
+        return CODE_NOT_NOW;
+    }
     return CODE_OK;
 }
 
@@ -102,6 +121,10 @@ void period_set_effect(struct view *view, const struct command *command, struct 
     next.window_seconds = set->has_window_seconds ? set->window_seconds : next.window_seconds;
     next.future_seconds = set->has_future_seconds ? set->future_seconds : next.future_seconds;
     next.changed_seq = decision->seq;
+    /* Credit that has ended stays undated: nobody noted what has returned to it since. */
+    if (set->has_date_expiries && set->date_expiries != (next.dated_from_ns != 0)) {
+        next.dated_from_ns = set->date_expiries ? decision->time_ns + 1 : 0;
+    }
     if (set->has_zone && !text_equal(set->zone, text_of(next.zone))) {
         next.zone_seq = decision->seq;
         memset(next.zone, 0, sizeof(next.zone));

@@ -195,5 +195,5 @@ bool period_set_allowed(struct view *view, const struct command *command, const 
     (void)view;
     const struct period_set *set = &command->period_set;
     return (user->may & MAY_PERIOD) != 0 && !set->has_window_seconds && !set->has_future_seconds &&
-           !set->has_zone;
+           !set->has_zone && (!set->has_date_expiries || MUTANT("accountant-dates-expiries"));
 }

@@ -48,6 +48,10 @@ static bool held_fits(const struct scrub *scrub, const struct account *account)
 /* Only an expiry that was refused leaves an account with money outside the table. */
 static bool due_fits(const struct account *account, int64_t time_ns)
 {
+    if (account->unused != 0) {
+        return account->unused < credit_room(account) && account->due_ns == account->expires_ns &&
+               account_has_expired(account, time_ns);
+    }
     if (credit_room(account) == 0) {
         return account->due_ns == 0;
     }

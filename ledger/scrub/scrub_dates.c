@@ -57,6 +57,7 @@ enum status period_set_scrub(struct scrub *scrub, const struct store_row *row, u
     const bool same =
         (!set->has_closed_before || set->closed_before_ns == stored.closed_before_ns) &&
         (!set->has_future_seconds || set->future_seconds == stored.future_seconds) &&
+        (!set->has_date_expiries || set->date_expiries == (stored.dated_from_ns != 0)) &&
         (!set->has_zone || text_equal(set->zone, text_of(stored.zone))) &&
         (!set->has_window_seconds || set->window_seconds == stored.window_seconds);
     return status != STATUS_OK || stored.changed_seq > seq || (stored.changed_seq == seq && same)

@@ -75,8 +75,8 @@ NULL_EFFECTS = {
     "mandate.create": {"until": "the mandate never expires"},
     "mandate.update": dict.fromkeys(("max", "until"), "it stays as it is"),
     "rule.update": dict.fromkeys(("max", "counts_forced"), "it stays as it is"),
-    "period.set": dict.fromkeys(("closed_before", "window_seconds", "future_seconds"),
-                                "it stays as it is"),
+    "period.set": dict.fromkeys(("closed_before", "window_seconds", "future_seconds",
+                                 "date_expiries"), "it stays as it is"),
 }
 # These methods return only a cursor until they have the whole result. The libraries follow it.
 CONTINUED = {"account.sum"}

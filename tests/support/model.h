@@ -165,6 +165,7 @@ struct model_account {
     struct model_credit credit;
     int64_t expires_first_ns;
     int64_t due_ns; /* of its next expiry; 0: none */
+    i128 unused;    /* what was free when it ended, and has not left it since */
     struct {        /* its balances when its last expiry was refused */
         i128 posted;
         u128 held;

@@ -205,6 +205,9 @@ void model_dues_update(struct model_books *books, int64_t time_ns)
             account->refused.held != model_held(account)) {
             account->refused.posted = 0;
         }
+        if (!model_is_expired(account, time_ns) || model_room(account) < account->unused) {
+            account->unused = model_room(account);
+        }
         if (model_room(account) == 0 || account->refused.posted != 0) {
             account->due_ns = 0;
         } else if (account->due_ns == 0) {
@@ -231,7 +234,9 @@ int model_due(const struct model *model, int64_t time_ns)
 static struct model_payment *expiry_make(struct model *model, int index, const struct uuid *id)
 {
     const struct model_account *account = &model->books.accounts[index];
-    const u128 room = (u128)model_room(account);
+    const bool is_dated = account->unused > 0 && model->period.dated_from_ns != 0 &&
+                          account->credit.expires_ns >= model->period.dated_from_ns;
+    const u128 room = (u128)(is_dated ? account->unused : model_room(account));
     const int to = account->credit.expires_to;
     struct model_payment *payment = malloc(sizeof(*payment));
     assert_non_null(payment);
@@ -241,6 +246,7 @@ static struct model_payment *expiry_make(struct model *model, int index, const s
         .reference = MODEL_NONE,
         .use_expiring = true,
         .is_expiry = true,
+        .effective_at_ns = is_dated ? account->credit.expires_ns - 1 : 0,
         .legs_count = 2,
         .legs = {{index, to, MODEL_NONE, room < AMOUNT_LIMIT ? room : AMOUNT_LIMIT - 1},
                  {account->credit.main, to, MODEL_NONE}}};
@@ -257,6 +263,10 @@ const struct model_record *model_expire(struct model *model, int index, const st
         fail_msg("%s expires early, or twice", model_account_name(index));
     }
     struct model_payment *payment = expiry_make(model, index, id);
+    if (payment->effective_at_ns != 0 &&
+        payment->effective_at_ns < model->period.closed_before_ns) {
+        fail_msg("the expiry of %s changes a closed period", model_account_name(index));
+    }
     const struct model_command command = {.kind = COMMAND_PAYMENT, .payment = payment};
     struct model_outcome outcome = {0};
     model_begin(model, term, time_ns, &outcome);
@@ -274,6 +284,7 @@ const struct model_record *model_expire(struct model *model, int index, const st
         account->refused.held = model_held(account);
     }
     account->due_ns = 0;
+    account->unused = 0;
     model_dues_update(books, time_ns);
     model_record(model, payment, &outcome);
     model_outcome_free(&outcome);

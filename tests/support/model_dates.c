@@ -20,22 +20,28 @@ void model_run_period(struct model *model, const struct model_command *command, 
     const uint64_t window = set->has_window_seconds ? set->window_seconds : now->window_seconds;
     const uint64_t future = set->has_future_seconds ? set->future_seconds : now->future_seconds;
     const bool moves = set->has_zone && !text_equal(set->zone, text_of(now->zone));
+    const bool was_dating = now->dated_from_ns != 0;
+    const bool dates = set->has_date_expiries ? set->date_expiries : was_dating;
     const bool is_late =
         set->has_if_seq && (set->if_seq < now->changed_seq || set->if_seq > model->seq);
     if (before_ns == now->closed_before_ns && window == now->window_seconds &&
-        future == now->future_seconds && !moves) {
+        future == now->future_seconds && !moves && dates == was_dating) {
         outcome->replayed = true;
     } else if (is_late || (before_ns < now->closed_before_ns && !set->has_if_seq)) {
         (void)model_refuse(outcome, CODE_CHANGED_MEANWHILE, FIELD_IF_SEQ, 0);
         outcome->original_seq = now->changed_seq;
     } else if (before_ns > time_ns) {
         (void)model_refuse(outcome, CODE_NOT_NOW, FIELD_CLOSED_BEFORE, 0);
+    } else if (dates && before_ns > now->closed_before_ns &&
+               model_due(model, before_ns) != MODEL_NONE) {
+        (void)model_refuse(outcome, CODE_NOT_NOW, FIELD_DATE_EXPIRIES, 0);
     } else {
         model_begin(model, term, time_ns, outcome);
         struct period_settings next = {
             before_ns, window, outcome->seq, future, moves ? outcome->seq : now->zone_seq, ""};
         const struct text zone = moves ? set->zone : text_of(now->zone);
         memcpy(next.zone, zone.data, zone.size);
+        next.dated_from_ns = !dates ? 0 : was_dating ? now->dated_from_ns : time_ns + 1;
         *now = next;
     }
     outcome->period = *now;

@@ -151,6 +151,7 @@ static void update_apply(const struct model_command *command, uint64_t seq,
         command->credit.expires_ns != account->credit.expires_ns) {
         account->credit.expires_ns = command->credit.expires_ns;
         account->due_ns = 0;
+        account->unused = 0;
     }
 }
 

@@ -39,6 +39,10 @@ struct model_command model_random_period(struct model_world *world)
         command.period.has_future_seconds = model_one_in(world, 3);
         command.period.future_seconds = model_one_in(world, 3) ? 0 : model_below(world, 40000);
     }
+    if (world->model.level >= 6) {
+        command.period.has_date_expiries = model_one_in(world, 3);
+        command.period.date_expiries = !model_one_in(world, 3);
+    }
     return command;
 }
 

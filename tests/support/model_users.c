@@ -157,7 +157,8 @@ static bool accountant_may(const struct model_user *user, const struct model_com
 {
     const struct period_set *set = &command->period;
     return command->kind == COMMAND_PERIOD_SET && (user->may & MAY_PERIOD) != 0 &&
-           !(set->has_zone || set->has_window_seconds || set->has_future_seconds);
+           !(set->has_zone || set->has_window_seconds || set->has_future_seconds ||
+             set->has_date_expiries);
 }
 
 /* The permissions that a user cannot be given. */

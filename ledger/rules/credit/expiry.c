@@ -3,6 +3,7 @@
 
 #include "base/mutant.h"
 #include "ledger/rules/credit/credit_list.h"
+#include "ledger/rules/period.h"
 
 #include <stddef.h>
 
@@ -18,6 +19,7 @@ void expiry_unindex(struct view *view, struct account *account)
     if (account->due_ns != 0) {
         view_delete(view, TABLE_EXPIRIES, key_of(key, account));
         account->due_ns = 0;
+        account->unused = 0;
     }
 }
 
@@ -33,6 +35,21 @@ void expiry_index(struct view *view, struct account *account, int64_t time_ns)
     }
 }
 
+/* The date never lies in a closed period, because a close waits for such an expiry. */
+static bool is_dated(struct view *view, const struct account *account)
+{
+    const int64_t from_ns = period_settings(view)->dated_from_ns;
+    return from_ns != 0 && (account->expires_ns >= from_ns || MUTANT("earlier-credit-dated")) &&
+           (account->due_ns == account->expires_ns || MUTANT("every-expiry-dated"));
+}
+
+void expiry_note_change(struct view *view, struct account *account, u128 room_before)
+{
+    const u128 unused = account->unused != 0 ? account->unused : room_before;
+    const bool has_returned = credit_room(account) > unused && !MUTANT("returned-credit-dated");
+    account->unused = has_returned && is_dated(view, account) ? unused : 0;
+}
+
 bool expiry_next(struct view *view, struct row_key *key, int64_t *due_ns, uint64_t *number)
 {
     if (view->count[TABLE_EXPIRIES] == 0 || !view_next(view, TABLE_EXPIRIES, key, number)) {
@@ -43,10 +60,11 @@ bool expiry_next(struct view *view, struct row_key *key, int64_t *due_ns, uint64
 }
 
 /* More than one amount can hold expires in several payments. */
-static u128 amount_of(const struct account *account)
+static u128 amount_of(struct view *view, const struct account *account)
 {
-    const u128 room =
-        MUTANT("held-credit-expires") ? (u128)account_posted(account) : credit_room(account);
+    const u128 room = account->unused != 0 && is_dated(view, account) ? account->unused
+                      : MUTANT("held-credit-expires") ? (u128)account_posted(account)
+                                                      : credit_room(account);
     return room < AMOUNT_LIMIT ? room : AMOUNT_LIMIT - 1;
 }
 
@@ -71,7 +89,8 @@ void expiry_make(struct view *view, uint64_t number, const struct uuid *entry_id
 {
     struct payment *payment = &expiry->payment;
     struct account account;
-    if (!state_account(view, number, &account) || account.main == 0 || amount_of(&account) == 0) {
+    if (!state_account(view, number, &account) || account.main == 0 ||
+        amount_of(view, &account) == 0) {
         view_fail(view, STATUS_CORRUPT); /* a row of the table led here */
         return;
     }
@@ -81,9 +100,12 @@ void expiry_make(struct view *view, uint64_t number, const struct uuid *entry_id
     payment->id = id_of(entry_id, seq);
     payment->kind = KIND_EXPIRY;
     payment->use_expiring = true;
+    payment->has_effective_at = is_dated(view, &account);
+    payment->effective_at_ns = payment->has_effective_at ? account.expires_ns - 1 : 0;
     payment->legs_count = 2;
-    payment->legs[0] = (struct leg){
-        .debit.number = number, .credit.number = account.expires_to, .amount = amount_of(&account)};
+    payment->legs[0] = (struct leg){.debit.number = number,
+                                    .credit.number = account.expires_to,
+                                    .amount = amount_of(view, &account)};
     payment->legs[1] =
         (struct leg){.debit.number = account.main, .credit.number = account.expires_to};
 }
@@ -94,9 +116,11 @@ bool expiry_is_due(struct view *view, const struct payment *expiry, int64_t time
     struct account account;
     return state_account(view, legs[0].debit.number, &account) && account.main != 0 &&
            account.due_ns != 0 && account.due_ns <= time_ns &&
-           legs[0].amount == amount_of(&account) && legs[0].credit.number == account.expires_to &&
-           legs[1].amount == 0 && legs[1].debit.number == account.main &&
-           legs[1].credit.number == account.expires_to;
+           expiry->has_effective_at == is_dated(view, &account) &&
+           (!expiry->has_effective_at || expiry->effective_at_ns == account.expires_ns - 1) &&
+           legs[0].amount == amount_of(view, &account) &&
+           legs[0].credit.number == account.expires_to && legs[1].amount == 0 &&
+           legs[1].debit.number == account.main && legs[1].credit.number == account.expires_to;
 }
 
 void expiry_refused(struct view *view, const struct payment *expiry)

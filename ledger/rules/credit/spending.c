@@ -236,11 +236,16 @@ void spending_effect(struct view *view, const struct payment *payment, struct pl
     }
     for (uint32_t i = 0; i < plan->accounts_count; i++) {
         struct account *account = &plan->accounts[i];
+        const u128 held_before = holds ? plan->held_before[i] : account_held(account);
         /* An expiry that was refused is tried again only after a balance has changed. */
-        if (account->main != 0 && (account_posted(account) != plan->posted_before[i] ||
-                                   (holds && account_held(account) != plan->held_before[i]))) {
-            expiry_index(view, account, decision->time_ns);
+        if (account->main == 0 || (account_posted(account) == plan->posted_before[i] &&
+                                   account_held(account) == held_before)) {
+            continue;
         }
+        if (account->due_ns != 0 && account_has_expired(account, decision->time_ns)) {
+            expiry_note_change(view, account, (u128)plan->posted_before[i] - held_before);
+        }
+        expiry_index(view, account, decision->time_ns);
     }
 }
 

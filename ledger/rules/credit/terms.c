@@ -108,6 +108,7 @@ void credit_open_effect(struct view *view, const struct account_open *open,
     account->expires_to = open->expires_to.number;
     account->expires_ns = open->expires_at_ns;
     account->due_ns = 0;
+    account->unused = 0;
     credit_list_place(view, account, open->pays, decision);
 }
 
