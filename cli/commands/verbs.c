@@ -229,10 +229,11 @@ static const struct option user_options[] = {
     {"--role", "read|pay|operate|admin", false, "the user's role (default pay)"},
     {"--accounts", "LIST", false,
      "accounts the user can pay from: 'shop,customer:*' (default: ID and ID:*)"},
-    {"--rate", "N", false, "requests per second at each node (default: no limit)"},
+    {"--rate", "N", false,
+     "requests per second at each node (default: no limit; 1 for a delegated user)"},
     {"--may", "WORD,...", false,
      "further permissions: close, freeze, unfreeze, force, force_pay, expire, tier (own "
-     "accounts), period"},
+     "accounts), rate (own delegated users), period"},
     KEY_OPTIONS,
     OPTIONS_END};
 

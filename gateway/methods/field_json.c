@@ -377,7 +377,7 @@ static_assert(LEGS_MAX == 64 && BATCH_ITEMS_MAX == 8192 && LIST_ITEMS_MAX == 100
                   ZONE_NAME_BYTES_MAX == 63,
               "the texts above name these bounds");
 
-void choices_json_write(struct json_writer *writer, const char *const *choices, uint8_t set)
+void choices_json_write(struct json_writer *writer, const char *const *choices, uint16_t set)
 {
     json_array_open(writer);
     for (uint32_t i = 0; choices[i] != NULL; i++) {
@@ -399,7 +399,7 @@ void field_json_write(struct json_writer *writer, const struct field_spec *field
         return;
     }
     if (field->type == TYPE_CHOICES) {
-        choices_json_write(writer, field->choices, *(const uint8_t *)value);
+        choices_json_write(writer, field->choices, *(const uint16_t *)value);
         return;
     }
     field_json[field->type].write(writer, value);

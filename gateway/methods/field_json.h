@@ -29,6 +29,6 @@ void field_json_write(struct json_writer *writer, const struct field_spec *field
 void field_json_option(const struct field_spec *field, char *text, size_t size);
 
 /* Writes the words of a TYPE_CHOICES value as an array. */
-void choices_json_write(struct json_writer *writer, const char *const *choices, uint8_t set);
+void choices_json_write(struct json_writer *writer, const char *const *choices, uint16_t set);
 
 #endif

@@ -402,7 +402,7 @@ void fields_choice(struct fields *fields, uint32_t index, uint32_t *choice)
     }
 }
 
-void fields_choices(struct fields *fields, uint32_t index, uint8_t *set)
+void fields_choices(struct fields *fields, uint32_t index, uint16_t *set)
 {
     const struct value *array = fields->values[index];
     bool valid = value_kind(array) == VALUE_ARRAY;
@@ -410,7 +410,7 @@ void fields_choices(struct fields *fields, uint32_t index, uint8_t *set)
          item = value_next(item)) {
         uint32_t choice = 0;
         valid = choice_find(&fields->specs[index], item, &choice);
-        *set |= (uint8_t)(1U << choice);
+        *set |= (uint16_t)(1U << choice);
     }
     if (!valid) {
         choice_fail(fields, index);

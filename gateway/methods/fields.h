@@ -78,7 +78,7 @@ void fields_point(struct fields *fields, uint32_t index, struct point *point);
 /* Which of the field's choices it is. */
 void fields_choice(struct fields *fields, uint32_t index, uint32_t *choice);
 /* Sets a bit for each word of an array, which must be present. */
-void fields_choices(struct fields *fields, uint32_t index, uint8_t *set);
+void fields_choices(struct fields *fields, uint32_t index, uint16_t *set);
 
 /* Refuses a field for a code of amount_read: says how to write what is nearly an amount, and of
  * all else `otherwise` (NULL: the code's own text). */

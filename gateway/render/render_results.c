@@ -23,7 +23,7 @@ static void json_field_metadata(struct json_writer *writer, const char *key, str
     json_raw_line(writer, json);
 }
 
-static void json_field_may(struct json_writer *writer, const char *key, uint8_t may)
+static void json_field_may(struct json_writer *writer, const char *key, uint16_t may)
 {
     json_key(writer, key);
     choices_json_write(writer, may_names, may);

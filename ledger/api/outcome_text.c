@@ -106,9 +106,12 @@ static const char *const allowed_texts[COMMAND_KINDS] = {
         "reopening, require an administrator",
     [COMMAND_USER_CREATE] =
         "the role pay can create only users with role read, an id under its own name (NAME:...), "
-        "its own accounts and its own rate; other users require an administrator",
-    [COMMAND_USER_UPDATE] = "an operator can only freeze a user who is not an administrator; other "
-                            "changes require an administrator",
+        "its own accounts, and a rate of 1 or, with rate in its `may`, up to its own; other users "
+        "require an administrator",
+    [COMMAND_USER_UPDATE] =
+        "an operator can only freeze a user who is not an administrator; with rate in its `may`, "
+        "a pay user can set the rate of its delegated users, up to its own; other changes require "
+        "an administrator",
     [COMMAND_KEY_CREATE] = "only an administrator or the user's parent user can create an API key",
     [COMMAND_KEY_END] = "only an administrator or the user's parent user can revoke an API key",
     [COMMAND_CURRENCY_CREATE] = "creating a currency requires the role admin",

@@ -10,7 +10,7 @@ const char *const role_names[ROLE_MAX + 2] = {
     [ROLE_READ] = "read", [ROLE_PAY] = "pay", [ROLE_OPERATE] = "operate", [ROLE_ADMIN] = "admin"};
 
 const char *const may_names[] = {"close",  "freeze",    "unfreeze", "force", "tier",
-                                 "period", "force_pay", "expire",   NULL};
+                                 "period", "force_pay", "expire",   "rate",  NULL};
 
 static bool is_prefix(struct text pattern)
 {

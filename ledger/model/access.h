@@ -46,7 +46,7 @@ enum role {
 /* "read", "pay", "operate", "admin" */
 extern const char *const role_names[]; /* NULL behind the last */
 
-/* Further permissions. All but MAY_PERIOD are for own accounts only. Stored: never renumbered. */
+/* Further permissions. Those about accounts are for own ones only. Stored: never renumbered. */
 enum may {
     MAY_CLOSE = 1,
     MAY_FREEZE = 2,
@@ -55,7 +55,8 @@ enum may {
     MAY_TIER = 16,
     MAY_PERIOD = 32,
     MAY_FORCE_PAY = 64,
-    MAY_EXPIRE = 128
+    MAY_EXPIRE = 128,
+    MAY_RATE = 256
 };
 extern const char *const may_names[]; /* in the order of the bits, ending with NULL */
 
@@ -85,7 +86,7 @@ struct user {
     char id[ACCOUNT_ID_BYTES_MAX + 1];
     uint8_t id_size;
     uint8_t role; /* enum role */
-    uint8_t may;  /* enum may; see user_may_fits */
+    uint16_t may; /* enum may; see user_may_fits */
     bool frozen;
     uint64_t seq; /* of its creation */
     uint64_t term;

@@ -523,11 +523,12 @@ bool command_has_odd_reference(const struct command *command)
            !reference_is_plain(command->payment.reference);
 }
 
-static uint32_t may_level(uint8_t may)
+static uint32_t may_level(uint16_t may)
 {
-    return (may & (MAY_FORCE_PAY | MAY_EXPIRE)) != 0 ? LEVEL_CARDS
-           : (may & MAY_PERIOD) != 0                 ? LEVEL_BOOKS
-                                                     : LEVEL_WALLET;
+    return (may & MAY_RATE) != 0                       ? LEVEL_ADVICE
+           : (may & (MAY_FORCE_PAY | MAY_EXPIRE)) != 0 ? LEVEL_CARDS
+           : (may & MAY_PERIOD) != 0                   ? LEVEL_BOOKS
+                                                       : LEVEL_WALLET;
 }
 
 uint32_t command_level(const struct command *command)
@@ -543,7 +544,7 @@ uint32_t command_level(const struct command *command)
         const struct field_spec *field = &row->fields[i];
         const uint32_t needed =
             field->number == FIELD_MAY && field_given(field, &command->payment)
-                ? may_level(*(const uint8_t *)field_value(field, &command->payment))
+                ? may_level(*(const uint16_t *)field_value(field, &command->payment))
                 : field->level;
         level = needed > level && field_given(field, &command->payment) ? needed : level;
     }

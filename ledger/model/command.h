@@ -104,7 +104,7 @@ struct user_create {
     struct digest fingerprint; /* of his first key */
     bool has_rate;             /* else none; LENT_USER_RATE where a `pay` user makes him */
     uint64_t rate;
-    uint8_t may; /* enum may */
+    uint16_t may; /* enum may */
 };
 
 /* What is not given stays as it is. */
@@ -120,7 +120,7 @@ struct user_update {
     bool has_rate;
     uint64_t rate;
     bool has_may;
-    uint8_t may;
+    uint16_t may;
 };
 
 struct key_create {

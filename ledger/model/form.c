@@ -158,6 +158,30 @@ static bool byte_read(struct reader *reader, void *value)
     return true;
 }
 
+/* The second byte of a set is there only if it is not 0. This bit of the given fields says so. */
+#define GIVEN_WIDE_CHOICES (UINT64_C(1) << 27)
+
+static void choices_write(struct buffer *out, const void *value)
+{
+    const uint16_t set = *(const uint16_t *)value;
+    write_u8(out, (uint8_t)set);
+    if (set > UINT8_MAX) {
+        write_u8(out, (uint8_t)(set >> 8));
+    }
+}
+
+static bool choices_read(struct reader *reader, void *value)
+{
+    *(uint16_t *)value = read_u8(reader);
+    return true;
+}
+
+static bool wide_choices_read(struct reader *reader, void *value)
+{
+    *(uint16_t *)value = read_u16(reader);
+    return *(uint16_t *)value > UINT8_MAX;
+}
+
 static void flag_write(struct buffer *out, const void *value)
 {
     const bool *flag = value;
@@ -355,7 +379,7 @@ static const struct type_row types[TYPE_COUNT] = {
     [TYPE_INTEGER] = {sizeof(uint64_t), integer_write, integer_read},
     [TYPE_BOOLEAN] = {sizeof(bool), flag_write, flag_read},
     [TYPE_CHOICE] = {sizeof(uint8_t), byte_write, byte_read},
-    [TYPE_CHOICES] = {sizeof(uint8_t), byte_write, byte_read},
+    [TYPE_CHOICES] = {sizeof(uint16_t), choices_write, choices_read},
     [TYPE_USER] = {sizeof(struct ref), any_ref_write, account_read, ref_same, ref_none},
     [TYPE_PATTERNS] = {sizeof(struct patterns), patterns_write, patterns_read, patterns_same,
                        patterns_none},
@@ -436,7 +460,7 @@ static bool choice_known(const struct field_spec *field, const void *object)
 {
     const uint8_t *choice = field_value(field, object);
     if (field->type == TYPE_CHOICES) {
-        return *choice >> field_choices_count(field) == 0;
+        return *(const uint16_t *)field_value(field, object) >> field_choices_count(field) == 0;
     }
     return field->type != TYPE_CHOICE || *choice < field_choices_count(field);
 }
@@ -453,6 +477,10 @@ void form_write(struct buffer *out, const struct field_spec *fields, uint32_t co
             given |= field_given(&fields[i], object) ? bit : 0;
             bit <<= 1;
         }
+        if (fields[i].type == TYPE_CHOICES && field_given(&fields[i], object) &&
+            *(const uint16_t *)field_value(&fields[i], object) > UINT8_MAX) {
+            given |= GIVEN_WIDE_CHOICES;
+        }
     }
     write_varint(out, given);
     for (uint32_t i = 0; i < count; i++) {
@@ -466,12 +494,17 @@ enum status form_read(struct reader *reader, const struct field_spec *fields, ui
                       void *object)
 {
     uint64_t given = read_varint(reader);
+    bool has_wide = (given & GIVEN_WIDE_CHOICES) != 0;
+    given &= ~GIVEN_WIDE_CHOICES;
     for (uint32_t i = 0; i < count && !reader->failed; i++) {
         const struct field_spec *field = &fields[i];
         const bool is_given = field->required || (given & 1) != 0;
         given >>= field->required ? 0 : 1;
         field_give(field, object, is_given);
-        if (is_given && (!type_of(field)->read(reader, field_at(field, object)) ||
+        const bool is_wide = has_wide && is_given && field->type == TYPE_CHOICES;
+        has_wide = has_wide && !is_wide;
+        if (is_given && (!(is_wide ? wide_choices_read
+                                   : type_of(field)->read)(reader, field_at(field, object)) ||
                          !choice_known(field, object))) {
             return STATUS_INVALID;
         }
@@ -482,7 +515,7 @@ enum status form_read(struct reader *reader, const struct field_spec *fields, ui
     if (reader->failed) {
         return STATUS_INVALID;
     }
-    return given == 0 ? STATUS_OK : STATUS_NEWER;
+    return given == 0 && !has_wide ? STATUS_OK : STATUS_NEWER;
 }
 
 bool form_names_only(const struct field_spec *fields, uint32_t count, const void *object)

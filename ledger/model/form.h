@@ -29,7 +29,7 @@ enum field_type {
     TYPE_INTEGER,       /* uint64_t */
     TYPE_BOOLEAN,       /* bool */
     TYPE_CHOICE,        /* uint8_t, or bool: which of the field's choices */
-    TYPE_CHOICES,       /* uint8_t: a set of the field's choices, with a bit for each */
+    TYPE_CHOICES,       /* uint16_t: a set of the field's choices, with a bit for each */
     TYPE_USER,          /* struct ref: a user that exists */
     TYPE_PATTERNS,      /* struct patterns */
     TYPE_PATTERN,       /* struct text */

@@ -7,7 +7,13 @@
 
 enum { ROLE_BITS = 3, ROW_FROZEN = 4, ROW_MAY_SHIFT = 3 };
 /* The first byte is full, so these bits share the second with the number of patterns. */
-enum { ROW_PATTERNS_BITS = 31, ROW_MAY_EXPIRE = 32, ROW_MAY_FORCE_PAY = 64, ROW_MAY_PERIOD = 128 };
+enum {
+    ROW_PATTERNS_BITS = 15,
+    ROW_MAY_RATE = 16,
+    ROW_MAY_EXPIRE = 32,
+    ROW_MAY_FORCE_PAY = 64,
+    ROW_MAY_PERIOD = 128
+};
 static_assert((int)USER_PATTERNS_MAX <= (int)ROW_PATTERNS_BITS, "the bits are free");
 
 size_t user_row_write(uint8_t row[USER_ROW_BYTES_MAX], const struct user *user)
@@ -17,7 +23,8 @@ size_t user_row_write(uint8_t row[USER_ROW_BYTES_MAX], const struct user *user)
     at[0] = (uint8_t)(user->role | (user->frozen ? ROW_FROZEN : 0) | user->may << ROW_MAY_SHIFT);
     at[1] = (uint8_t)(user->patterns_count | ((user->may & MAY_PERIOD) != 0 ? ROW_MAY_PERIOD : 0) |
                       ((user->may & MAY_FORCE_PAY) != 0 ? ROW_MAY_FORCE_PAY : 0) |
-                      ((user->may & MAY_EXPIRE) != 0 ? ROW_MAY_EXPIRE : 0));
+                      ((user->may & MAY_EXPIRE) != 0 ? ROW_MAY_EXPIRE : 0) |
+                      ((user->may & MAY_RATE) != 0 ? ROW_MAY_RATE : 0));
     at[2] = user->keys_count;
     at[3] = user->id_size;
     put_u32(at + 4, user->keys_made);
@@ -79,9 +86,10 @@ enum status user_row_read(struct text row, uint64_t number, struct user *user)
                           .may = flags >> ROW_MAY_SHIFT,
                           .frozen = (flags & ROW_FROZEN) != 0,
                           .patterns_count = read_u8(&reader)};
-    user->may |= (uint8_t)(((user->patterns_count & ROW_MAY_PERIOD) != 0 ? MAY_PERIOD : 0) |
-                           ((user->patterns_count & ROW_MAY_FORCE_PAY) != 0 ? MAY_FORCE_PAY : 0) |
-                           ((user->patterns_count & ROW_MAY_EXPIRE) != 0 ? MAY_EXPIRE : 0));
+    user->may |= (uint16_t)(((user->patterns_count & ROW_MAY_PERIOD) != 0 ? MAY_PERIOD : 0) |
+                            ((user->patterns_count & ROW_MAY_FORCE_PAY) != 0 ? MAY_FORCE_PAY : 0) |
+                            ((user->patterns_count & ROW_MAY_EXPIRE) != 0 ? MAY_EXPIRE : 0) |
+                            ((user->patterns_count & ROW_MAY_RATE) != 0 ? MAY_RATE : 0));
     user->patterns_count &= ROW_PATTERNS_BITS;
     user->keys_count = read_u8(&reader);
     user->id_size = read_u8(&reader);

@@ -152,6 +152,14 @@ static bool is_lent_by(struct view *view, uint64_t number, const struct user *ma
     return state_user(view, number, &user) && user_is_lent(&user) && user.maker == maker->number;
 }
 
+/* A rate of 0 is unlimited, and so above every other. */
+static bool may_give_rate(const struct user *parent, uint64_t rate)
+{
+    return ((parent->may & MAY_RATE) != 0 || MUTANT("rate-for-all")) &&
+           (parent->rate == 0 || ((rate != 0 || MUTANT("limited-parent-lifts-rate")) &&
+                                  (rate <= parent->rate || MUTANT("rate-above-parent"))));
+}
+
 /* Readers under his names who see no more than he does. Of another's user he is told nothing. */
 bool user_create_allowed(struct view *view, const struct command *command, const struct user *user)
 {
@@ -163,7 +171,8 @@ bool user_create_allowed(struct view *view, const struct command *command, const
         }
     }
     return create->has_role && create->role == ROLE_READ && create->may == 0 &&
-           (!create->has_rate || create->rate == LENT_USER_RATE) &&
+           (!create->has_rate || create->rate == LENT_USER_RATE ||
+            may_give_rate(user, create->rate)) &&
            user_has_name(user, create->id) &&
            (!state_user_number(view, create->id, &number) || is_lent_by(view, number, user));
 }
@@ -181,11 +190,17 @@ bool key_end_allowed(struct view *view, const struct command *command, const str
 
 bool user_update_allowed(struct view *view, const struct command *command, const struct user *user)
 {
-    (void)user;
     const struct user_update *update = &command->user_update;
     struct user changed;
-    return update->has_frozen && update->frozen && !update->has_role && !update->has_rate &&
-           !update->has_may && update->accounts.count == 0 &&
+    if (update->has_role || update->has_may || update->accounts.count > 0) {
+        return false;
+    }
+    if (user->role == ROLE_PAY) {
+        return update->has_rate && (!update->has_frozen || MUTANT("rate-unfreezes")) &&
+               may_give_rate(user, update->rate) &&
+               (is_lent_by(view, update->user.number, user) || MUTANT("rate-reaches-foreign"));
+    }
+    return update->has_frozen && update->frozen && !update->has_rate &&
            (!state_user(view, update->user.number, &changed) || changed.role != ROLE_ADMIN);
 }
 

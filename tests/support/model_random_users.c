@@ -86,13 +86,16 @@ struct model_command model_random_change(struct model_world *world)
     change->number += change->number == 1 && world->done[COMMAND_ACCESS_SET] == 0 ? 1 : 0;
     change->closed = !world->model.users.closed;
     change->has_may = world->model.level >= 3 && model_one_in(world, 2);
-    change->may = change->has_may ? (uint8_t)model_below(world, 2 * (uint64_t)MAY_TIER) : 0;
+    change->may = change->has_may ? (uint16_t)model_below(world, 2 * (uint64_t)MAY_TIER) : 0;
     if (change->has_may && world->model.level >= 4 && model_one_in(world, 2)) {
-        change->may = (uint8_t)(MAY_PERIOD | (model_one_in(world, 2) ? change->may : 0));
+        change->may = (uint16_t)(MAY_PERIOD | (model_one_in(world, 2) ? change->may : 0));
     }
     if (change->has_may && world->model.level >= 5) {
-        change->may |= (uint8_t)(model_below(world, 4) * MAY_FORCE_PAY);
+        change->may |=
+            (uint16_t)(model_below(world, world->model.level >= 6 ? 8 : 4) * MAY_FORCE_PAY);
     }
+    change->has_rate = world->model.level >= 6 && model_one_in(world, 3);
+    change->rate = change->has_rate ? model_below(world, 4) : 0;
     if (creates && user->exists && !model_one_in(world, 4)) {
         *change = user->first;
     }

@@ -127,6 +127,8 @@ static void real_change(const struct model_change *change, struct command *real)
                                  .role = change->has_role ? (uint8_t)change->role : 0,
                                  .accounts = real_patterns(change),
                                  .may = change->may,
+                                 .has_rate = change->has_rate,
+                                 .rate = change->rate,
                                  .has_fingerprint = change->has_key};
         if (change->has_key) {
             real->user_create.fingerprint = fingerprint_of(change->key);
@@ -141,6 +143,8 @@ static void real_change(const struct model_change *change, struct command *real)
                                  .has_frozen = change->has_frozen,
                                  .has_may = change->has_may,
                                  .may = change->may,
+                                 .has_rate = change->has_rate,
+                                 .rate = change->rate,
                                  .frozen = change->has_frozen && change->frozen,
                                  .has_if_seq = change->has_if_seq,
                                  .if_seq = change->has_if_seq ? change->if_seq : 0};

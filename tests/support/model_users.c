@@ -125,11 +125,19 @@ static bool lends(const struct model_users *users, const struct model_command *c
 {
     const struct model_user *user = &users->users[command->sender - 1];
     const struct model_change *change = &command->change;
+    const bool is_delegate = change->user < MODEL_USERS && lender(users, change->user) == user;
+    const uint64_t own_rate = user->rate == 0 ? UINT64_MAX : user->rate;
+    const bool gives_rate = (user->may & MAY_RATE) != 0 && change->has_rate &&
+                            (change->rate == 0 ? UINT64_MAX : change->rate) <= own_rate;
     if (command->kind == COMMAND_KEY_CREATE || command->kind == COMMAND_KEY_END) {
-        return change->user < MODEL_USERS && lender(users, change->user) == user;
+        return is_delegate;
+    }
+    if (command->kind == COMMAND_USER_UPDATE) {
+        return is_delegate && gives_rate &&
+               !(change->has_role || change->has_accounts || change->has_frozen || change->has_may);
     }
     return command->kind == COMMAND_USER_CREATE && change->has_role && change->role == ROLE_READ &&
-           change->may == 0 &&
+           change->may == 0 && (!change->has_rate || change->rate == 1 || gives_rate) &&
            (!change->has_accounts || (change->accounts & ~user->accounts) == 0) &&
            (user->accounts == UINT64_MAX || change->user == command->sender - 1 + HALF) &&
            (!users->users[change->user].exists || lender(users, change->user) == user);
@@ -141,7 +149,7 @@ static bool operator_may(const struct model *model, const struct model_command *
     const struct model_change *change = &command->change;
     if (command->kind == COMMAND_USER_UPDATE) {
         return change->has_frozen && change->frozen && !change->has_role && !change->has_accounts &&
-               !change->has_may &&
+               !change->has_may && !change->has_rate &&
                (change->user == MODEL_USERS || !model->users.users[change->user].exists ||
                 model->users.users[change->user].role != ROLE_ADMIN);
     }
@@ -361,6 +369,7 @@ static enum field create_differs(const struct model_change *a, const struct mode
            : a->has_accounts != b->has_accounts || (a->has_accounts && a->accounts != b->accounts)
                ? FIELD_ACCOUNTS
            : a->has_key != b->has_key || (a->has_key && a->key != b->key) ? FIELD_FINGERPRINT
+           : a->has_rate != b->has_rate || a->rate != b->rate             ? FIELD_RATE
            : a->may != b->may                                             ? FIELD_MAY
                                                                           : FIELD_NONE;
 }
@@ -396,6 +405,7 @@ void model_run_user(struct model *model, const struct model_command *command, ui
                                     .term = term,
                                     .time_ns = time_ns,
                                     .changed_seq = outcome->seq};
+        user->rate = change->has_rate ? change->rate : user->maker != 0 ? 1 : 0;
         users->made[users->made_count] = change->user;
         users->made_count++;
         if (change->has_key) {
@@ -431,8 +441,10 @@ void model_run_user_update(struct model *model, const struct model_command *comm
     user->accounts = change->has_accounts ? change->accounts : user->accounts;
     user->frozen = change->has_frozen ? change->frozen : user->frozen;
     user->may = change->has_may ? change->may : user->role == before.role ? user->may : 0;
-    if (user->role == before.role && user->accounts == before.accounts &&
-        user->frozen == before.frozen && user->may == before.may) {
+    user->rate = change->has_rate ? change->rate : user->rate;
+    if (user->rate == before.rate && user->role == before.role &&
+        user->accounts == before.accounts && user->frozen == before.frozen &&
+        user->may == before.may) {
         outcome->replayed = true;
         return;
     }

@@ -12,8 +12,9 @@ enum { MODEL_USERS = 10, MODEL_KEYS = 60, MODEL_LOCAL = -1 };
 /* Of commands about users and keys. */
 struct model_change {
     int user; /* that it is about; one behind MODEL_USERS - 1 does not exist */
-    bool has_role, has_accounts, has_frozen, has_key, has_until, has_if_seq, has_may;
-    uint8_t may;
+    bool has_role, has_accounts, has_frozen, has_key, has_until, has_if_seq, has_may, has_rate;
+    uint16_t may;
+    uint64_t rate;
     enum role role;
     uint64_t accounts; /* a set of indexes, up to 8; all bits: "*" */
     bool frozen;
@@ -31,7 +32,8 @@ struct model_user_key {
 
 struct model_user {
     bool exists, frozen;
-    uint8_t may;
+    uint16_t may;
+    uint64_t rate;
     enum role role;
     uint64_t accounts;
     int maker; /* 1 + index of the payer who made him; 0: none did */
