@@ -263,6 +263,7 @@ const (
 	UserPermissionPeriod   = "period"
 	UserPermissionForcePay = "force_pay"
 	UserPermissionExpire   = "expire"
+	UserPermissionRate     = "rate"
 )
 
 // The values of Per, as in rule.create.
@@ -424,6 +425,8 @@ type Event struct {
 	Zone *string `json:"zone,omitempty"`
 	// FutureSeconds: how far after ledger time any user can set effective_at; 0: no limit
 	FutureSeconds int64 `json:"future_seconds,omitempty"`
+	// DateExpiries: true: unused credit expires with effect 1 ns before its expires_at
+	DateExpiries bool `json:"date_expiries,omitempty"`
 	// Raw is the event as the ledger sent it, with any newer members.
 	Raw json.RawMessage `json:"-"`
 }
@@ -1839,6 +1842,9 @@ type PeriodSetResult struct {
 	Zone *string `json:"zone,omitempty"`
 	// ZoneSeq: seq of the latest change of the zone; omitted if there never was a zone
 	ZoneSeq int64 `json:"zone_seq,omitempty"`
+	// DateExpiries: true: unused credit expires with effect 1 ns before its expires_at; omitted if it is
+	// off
+	DateExpiries bool `json:"date_expiries,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -2019,6 +2025,9 @@ type PeriodGetResult struct {
 	Zone *string `json:"zone,omitempty"`
 	// ZoneSeq: seq of the latest change of the zone; omitted if there never was a zone
 	ZoneSeq int64 `json:"zone_seq,omitempty"`
+	// DateExpiries: true: unused credit expires with effect 1 ns before its expires_at; omitted if it is
+	// off
+	DateExpiries bool `json:"date_expiries,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -2923,6 +2932,8 @@ type PeriodSetParams struct {
 	Zone *string `json:"zone,omitempty"`
 	// FutureSeconds: how far after ledger time any user can set effective_at; 0: no limit
 	FutureSeconds *int64 `json:"future_seconds,omitempty"`
+	// DateExpiries: true: unused credit expires with effect 1 ns before its expires_at
+	DateExpiries *bool `json:"date_expiries,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -3712,6 +3723,8 @@ type ReserveParams struct {
 	ValidUntil time.Time `json:"valid_until,omitempty"`
 	// UseExpiring: short form: spend the expiring credit of debit first
 	UseExpiring bool `json:"use_expiring,omitempty"`
+	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
+	Force bool `json:"force,omitempty"`
 	// All: a missing Total or amount is meant, and gets no warning. It is not sent
 	All bool `json:"-"`
 
@@ -3755,6 +3768,8 @@ type ReserveMoreParams struct {
 	EffectiveAt time.Time `json:"effective_at,omitempty"`
 	// ValidUntil: the payment is refused if ledger time is past this time
 	ValidUntil time.Time `json:"valid_until,omitempty"`
+	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
+	Force bool `json:"force,omitempty"`
 
 	NotReserveMoreParams
 }
@@ -4366,6 +4381,7 @@ func (p ReserveParams) BatchItem() BatchItem {
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
 		UseExpiring: p.UseExpiring,
+		Force:       p.Force,
 		All:         p.All,
 	}
 }
@@ -4387,6 +4403,7 @@ func (p ReserveMoreParams) BatchItem() BatchItem {
 		Metadata:    p.Metadata,
 		EffectiveAt: p.EffectiveAt,
 		ValidUntil:  p.ValidUntil,
+		Force:       p.Force,
 	}
 }
 

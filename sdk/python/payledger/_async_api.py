@@ -964,6 +964,7 @@ class PeriodMethods:
         if_seq: int | None = None,
         zone: str | None = None,
         future_seconds: int | None = OMITTED,
+        date_expiries: bool | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PeriodSetResult]:
         """Closes or reopens a period, or limits dates; safe to retry.
@@ -975,11 +976,12 @@ class PeriodMethods:
             if_seq: the changed_seq that you last read; required to reopen
             zone: the time zone in which clients read and show dates; empty: none
             future_seconds: how far after ledger time any user can set effective_at; 0: no limit
+            date_expiries: true: unused credit expires with effect 1 ns before its expires_at
         """
         fields = present(
             [],
             {"closed_before": closed_before, "window_seconds": window_seconds, "if_seq": if_seq,
-             "zone": zone, "future_seconds": future_seconds})
+             "zone": zone, "future_seconds": future_seconds, "date_expiries": date_expiries})
         result: Coroutine[Any, Any, t.PeriodSetResult]
         result = self._client._call("period.set", fields, timeout)
         return result
@@ -1136,8 +1138,8 @@ class UserMethods:
         fingerprint: str | None = None,
         rate: int | None = OMITTED,
         may: Sequence[Literal[
-            "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay",
-            "expire"]] | None = None,
+            "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire",
+            "rate"]] | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.UserCreateResult]:
         """Creates a user; safe to retry.
@@ -1191,8 +1193,8 @@ class UserMethods:
         if_seq: int | None = None,
         rate: int | None = OMITTED,
         may: Sequence[Literal[
-            "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay",
-            "expire"]] | None = OMITTED,
+            "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire",
+            "rate"]] | None = OMITTED,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.UserUpdateResult]:
         """Changes a user's permissions or frozen state; safe to retry.
@@ -1492,6 +1494,7 @@ class Api:
         effective_at: str | datetime | None = None,
         valid_until: str | datetime | None = OMITTED,
         use_expiring: bool | None = OMITTED,
+        force: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Creates a hold. It fails with hold_ended if the hold of this id has ended.
@@ -1512,14 +1515,16 @@ class Api:
             effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
             use_expiring: short form: spend the expiring credit of debit first
+            force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay
+                in may
         """
         fields = present(
             ["id", "hold_seconds"],
             {"id": id, "hold_seconds": hold_seconds, "debit": debit, "credit": credit,
              "amount": amount, "currency": currency, "legs": legs, "up_to": up_to, "total": total,
              "conditions": conditions, "reference": reference, "metadata": metadata,
-             "effective_at": effective_at, "valid_until": valid_until,
-             "use_expiring": use_expiring})
+             "effective_at": effective_at, "valid_until": valid_until, "use_expiring": use_expiring,
+             "force": force})
         result: Coroutine[Any, Any, t.PaymentCreateResult]
         result = self._pay("reserve", fields, timeout, False)
         return result
@@ -1536,6 +1541,7 @@ class Api:
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
         valid_until: str | datetime | None = OMITTED,
+        force: bool | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.PaymentCreateResult]:
         """Adds to a hold, extends it, or both. It fails with hold_ended if the hold has ended.
@@ -1550,12 +1556,14 @@ class Api:
             metadata: any JSON object, stored as given
             effective_at: the time at which reports by effective time count it
             valid_until: the payment is refused if ledger time is past this time
+            force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay
+                in may
         """
         fields = present(
             ["id", "raise"],
             {"id": id, "raise": raise_, "amount": amount, "amounts": amounts,
              "hold_seconds": hold_seconds, "reference": reference, "metadata": metadata,
-             "effective_at": effective_at, "valid_until": valid_until})
+             "effective_at": effective_at, "valid_until": valid_until, "force": force})
         result: Coroutine[Any, Any, t.PaymentCreateResult]
         result = self._pay("reserve_more", fields, timeout, False)
         return result

@@ -56,6 +56,7 @@ NULL_EFFECTS = {
     "period.set": {
         "closed_before": "it stays as it is",
         "window_seconds": "it stays as it is",
-        "future_seconds": "it stays as it is"
+        "future_seconds": "it stays as it is",
+        "date_expiries": "it stays as it is"
     }
 }

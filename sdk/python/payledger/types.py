@@ -556,7 +556,7 @@ class _User(TypedDict):
 class User(_User, total=False):
     #: further permissions; omitted if there are none
     may: List[Literal[
-        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire", "rate"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1047,7 +1047,7 @@ class UserCreatedEvent(_UserCreatedEvent, total=False):
     rate: int
     #: further permissions; all but period need the role pay
     may: List[Literal[
-        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire", "rate"]]
     #: the user who sent the request
     by: str
 
@@ -1078,7 +1078,7 @@ class UserUpdatedEvent(_UserUpdatedEvent, total=False):
     rate: int
     #: replaces the further permissions; empty: none
     may: List[Literal[
-        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire", "rate"]]
     #: the user who sent the request
     by: str
 
@@ -1319,6 +1319,8 @@ class PeriodChangedEvent(_PeriodChangedEvent, total=False):
     zone: str
     #: how far after ledger time any user can set effective_at; 0: no limit
     future_seconds: int
+    #: true: unused credit expires with effect 1 ns before its expires_at
+    date_expiries: bool
     #: the user who sent the request
     by: str
 
@@ -1612,7 +1614,7 @@ class _UserCreateResult(TypedDict):
 class UserCreateResult(_UserCreateResult, total=False):
     #: further permissions; omitted if there are none
     may: List[Literal[
-        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire", "rate"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1645,7 +1647,7 @@ class _UserUpdateResult(TypedDict):
 class UserUpdateResult(_UserUpdateResult, total=False):
     #: further permissions; omitted if there are none
     may: List[Literal[
-        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire", "rate"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1678,7 +1680,7 @@ class _KeyCreateResult(TypedDict):
 class KeyCreateResult(_KeyCreateResult, total=False):
     #: further permissions; omitted if there are none
     may: List[Literal[
-        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire", "rate"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1711,7 +1713,7 @@ class _KeyEndResult(TypedDict):
 class KeyEndResult(_KeyEndResult, total=False):
     #: further permissions; omitted if there are none
     may: List[Literal[
-        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]]
+        "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire", "rate"]]
     #: the parent user, who created this user and may hold its API keys
     maker: str
 
@@ -1974,6 +1976,8 @@ class PeriodSetResult(_PeriodSetResult, total=False):
     zone: str
     #: seq of the latest change of the zone; omitted if there never was a zone
     zone_seq: int
+    #: true: unused credit expires with effect 1 ns before its expires_at; omitted if it is off
+    date_expiries: bool
 
 
 class _MandateUpdateResult(TypedDict):
@@ -2150,6 +2154,8 @@ class PeriodGetResult(_PeriodGetResult, total=False):
     zone: str
     #: seq of the latest change of the zone; omitted if there never was a zone
     zone_seq: int
+    #: true: unused credit expires with effect 1 ns before its expires_at; omitted if it is off
+    date_expiries: bool
 
 
 class _AccountGetResult(TypedDict):

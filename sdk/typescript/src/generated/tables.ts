@@ -56,7 +56,8 @@ export const NULL_EFFECTS: Record<string, Record<string, string> | undefined> = 
   'period.set': {
     'closed_before': 'it stays as it is',
     'window_seconds': 'it stays as it is',
-    'future_seconds': 'it stays as it is'
+    'future_seconds': 'it stays as it is',
+    'date_expiries': 'it stays as it is'
   }
 }
 export const WRAPPERS: Record<string, { posts: boolean, required: string[], allowed: string[] }> = {
@@ -74,9 +75,9 @@ export const WRAPPERS: Record<string, { posts: boolean, required: string[], allo
     'hold_seconds', 'reference', 'metadata', 'effective_at', 'valid_until'] },
   reserve: { posts: false, required: ['id', 'hold_seconds'], allowed: ['id', 'hold_seconds',
     'debit', 'credit', 'amount', 'currency', 'legs', 'up_to', 'total', 'conditions', 'reference',
-    'metadata', 'effective_at', 'valid_until', 'use_expiring'] },
+    'metadata', 'effective_at', 'valid_until', 'use_expiring', 'force'] },
   reserveMore: { posts: false, required: ['id', 'raise'], allowed: ['id', 'raise', 'amount',
-    'amounts', 'hold_seconds', 'reference', 'metadata', 'effective_at', 'valid_until'] },
+    'amounts', 'hold_seconds', 'reference', 'metadata', 'effective_at', 'valid_until', 'force'] },
   lower: { posts: false, required: ['id', 'lower'], allowed: ['id', 'lower', 'amount', 'amounts',
     'reference', 'metadata', 'effective_at', 'valid_until'] },
   captureAmount: { posts: true, required: ['id', 'capture'], allowed: ['id', 'capture', 'amount',

@@ -498,7 +498,8 @@ export interface User {
   /** accounts to pay from */
   accounts: string[]
   /** further permissions; omitted if there are none */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire')[]
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire' |
+    'rate')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -955,7 +956,8 @@ export interface UserCreatedEvent {
   /** requests per second at each node; 0: no limit */
   rate?: number
   /** further permissions; all but period need the role pay */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire')[]
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire' |
+    'rate')[]
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -982,7 +984,8 @@ export interface UserUpdatedEvent {
   /** requests per second at each node; 0: no limit */
   rate?: number
   /** replaces the further permissions; empty: none */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire')[]
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire' |
+    'rate')[]
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -1196,6 +1199,8 @@ export interface PeriodChangedEvent {
   zone?: string
   /** how far after ledger time any user can set effective_at; 0: no limit */
   future_seconds?: number
+  /** true: unused credit expires with effect 1 ns before its expires_at */
+  date_expiries?: boolean
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -1458,7 +1463,8 @@ export interface UserCreateResult {
   /** accounts to pay from */
   accounts: string[]
   /** further permissions; omitted if there are none */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire')[]
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire' |
+    'rate')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -1487,7 +1493,8 @@ export interface UserUpdateResult {
   /** accounts to pay from */
   accounts: string[]
   /** further permissions; omitted if there are none */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire')[]
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire' |
+    'rate')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -1516,7 +1523,8 @@ export interface KeyCreateResult {
   /** accounts to pay from */
   accounts: string[]
   /** further permissions; omitted if there are none */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire')[]
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire' |
+    'rate')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -1545,7 +1553,8 @@ export interface KeyEndResult {
   /** accounts to pay from */
   accounts: string[]
   /** further permissions; omitted if there are none */
-  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire')[]
+  may?: ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' | 'expire' |
+    'rate')[]
   /** true: the user's API keys are disabled */
   frozen: boolean
   /** requests per second at each node; 0: no limit */
@@ -1801,6 +1810,8 @@ export interface PeriodSetResult {
   zone?: string
   /** seq of the latest change of the zone; omitted if there never was a zone */
   zone_seq?: number
+  /** true: unused credit expires with effect 1 ns before its expires_at; omitted if it is off */
+  date_expiries?: boolean
   /** sequence number */
   seq: number
   /** Raft term */
@@ -1970,6 +1981,8 @@ export interface PeriodGetResult {
   zone?: string
   /** seq of the latest change of the zone; omitted if there never was a zone */
   zone_seq?: number
+  /** true: unused credit expires with effect 1 ns before its expires_at; omitted if it is off */
+  date_expiries?: boolean
   /** sequence number */
   seq: number
   /** Raft term */
@@ -2564,7 +2577,7 @@ export interface UserCreateParams {
   rate?: number | undefined
   /** further permissions; all but period need the role pay */
   may?: readonly ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' |
-    'expire')[] | undefined
+    'expire' | 'rate')[] | undefined
 }
 
 export interface UserUpdateParams {
@@ -2582,7 +2595,7 @@ export interface UserUpdateParams {
   rate?: number | undefined
   /** replaces the further permissions; empty: none */
   may?: readonly ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' |
-    'expire')[] | undefined
+    'expire' | 'rate')[] | undefined
 }
 
 export interface KeyCreateParams {
@@ -2690,6 +2703,8 @@ export interface PeriodSetParams {
   zone?: string | undefined
   /** how far after ledger time any user can set effective_at; 0: no limit */
   future_seconds?: number | undefined
+  /** true: unused credit expires with effect 1 ns before its expires_at */
+  date_expiries?: boolean | undefined
 }
 
 export interface MandateUpdateParams {
@@ -3165,6 +3180,8 @@ export interface ReserveParams {
   valid_until?: string | Date | undefined
   /** short form: spend the expiring credit of debit first */
   use_expiring?: boolean | undefined
+  /** ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may */
+  force?: boolean | undefined
 }
 
 export interface ReserveMoreParams {
@@ -3186,6 +3203,8 @@ export interface ReserveMoreParams {
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
   valid_until?: string | Date | undefined
+  /** ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may */
+  force?: boolean | undefined
 }
 
 export interface LowerParams {

@@ -173,7 +173,8 @@ public abstract class Api {
       "period.set", Map.of(
           "closed_before", "it stays as it is",
           "window_seconds", "it stays as it is",
-          "future_seconds", "it stays as it is"));
+          "future_seconds", "it stays as it is",
+          "date_expiries", "it stays as it is"));
   static final Map<String, Class<? extends Event>> EVENTS = Map.ofEntries(
       Map.entry("currency.created", CurrencyCreatedEvent.class),
       Map.entry("account.opened", AccountOpenedEvent.class),

@@ -13,6 +13,7 @@ import java.time.Instant;
  * @param windowSeconds how far from ledger time a restricted user can set effective_at; 0: no limit
  * @param zone the time zone in which clients read and show dates; empty: none
  * @param futureSeconds how far after ledger time any user can set effective_at; 0: no limit
+ * @param dateExpiries true: unused credit expires with effect 1 ns before its expires_at
  * @param by the user who sent the request
  * @param seq sequence number
  * @param term Raft term
@@ -25,7 +26,15 @@ public record PeriodChangedEvent(
     @JsonProperty("window_seconds") Long windowSeconds,
     @JsonProperty("zone") String zone,
     @JsonProperty("future_seconds") Long futureSeconds,
+    @JsonProperty("date_expiries") boolean dateExpiries,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
-    @JsonProperty("time") Instant time) implements Event {}
+    @JsonProperty("time") Instant time) implements Event {
+  /** Takes the members of an earlier release. The others are absent. */
+  public PeriodChangedEvent(String cursor, String type, Instant closedBefore, Long windowSeconds,
+      String zone, Long futureSeconds, String by, long seq, long term, Instant time) {
+    this(cursor, type, closedBefore, windowSeconds, zone, futureSeconds, false, by, seq, term,
+        time);
+  }
+}

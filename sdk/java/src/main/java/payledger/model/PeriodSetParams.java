@@ -49,4 +49,10 @@ public final class PeriodSetParams extends Params {
     set("future_seconds", value);
     return this;
   }
+
+  /** True: unused credit expires with effect 1 ns before its expires_at. */
+  public PeriodSetParams dateExpiries(boolean value) {
+    set("date_expiries", value);
+    return this;
+  }
 }

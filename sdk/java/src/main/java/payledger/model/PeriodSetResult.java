@@ -16,6 +16,8 @@ import java.time.Instant;
  * @param futureSeconds how far after ledger time any user can set effective_at; omitted: no limit
  * @param zone the time zone in which clients read and show dates; omitted if there is none
  * @param zoneSeq seq of the latest change of the zone; omitted if there never was a zone
+ * @param dateExpiries true: unused credit expires with effect 1 ns before its expires_at; omitted
+ *     if it is off
  * @param seq sequence number
  * @param term Raft term
  * @param time ledger time
@@ -28,7 +30,16 @@ public record PeriodSetResult(
     @JsonProperty("future_seconds") Long futureSeconds,
     @JsonProperty("zone") String zone,
     @JsonProperty("zone_seq") Long zoneSeq,
+    @JsonProperty("date_expiries") boolean dateExpiries,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
     @JsonProperty("time") Instant time,
-    @JsonProperty("replayed") boolean replayed) {}
+    @JsonProperty("replayed") boolean replayed) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public PeriodSetResult(Instant closedBefore, long windowSeconds, long changedSeq,
+      Long futureSeconds, String zone, Long zoneSeq, long seq, long term, Instant time,
+      boolean replayed) {
+    this(closedBefore, windowSeconds, changedSeq, futureSeconds, zone, zoneSeq, false, seq, term,
+        time, replayed);
+  }
+}

@@ -104,4 +104,10 @@ public final class ReserveMoreParams extends Params {
     set("valid_until", value);
     return this;
   }
+
+  /** Ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may. */
+  public ReserveMoreParams force(boolean value) {
+    set("force", value);
+    return this;
+  }
 }

@@ -158,4 +158,10 @@ public final class ReserveParams extends Params {
     set("use_expiring", value);
     return this;
   }
+
+  /** Ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may. */
+  public ReserveParams force(boolean value) {
+    set("force", value);
+    return this;
+  }
 }

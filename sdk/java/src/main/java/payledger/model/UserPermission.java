@@ -11,6 +11,7 @@ public final class UserPermission {
   public static final String PERIOD = "period";
   public static final String FORCE_PAY = "force_pay";
   public static final String EXPIRE = "expire";
+  public static final String RATE = "rate";
 
   private UserPermission() {}
 }
