@@ -13,12 +13,13 @@ from defusedxml.expatreader import create_parser  # type: ignore[import]
 from payledger import format_amount
 
 from .bank_values import TEXTS_MAX, Line, Statement, minor_units, read_date, with_joined
-from .text import quoted
+from .text import log, quoted
 
 DEPTH_MAX = 32
 TEXT_LENGTH_MAX = 4096  # of one value; the format allows 2,048
 MARKUP_BYTES_MAX = 1 << 20  # of one tag or comment, which expat parses again for each chunk
 CHUNK_BYTES = 64 << 10
+NOT_BOOKED = ("PDNG", "INFO", "FUTR")
 NAMESPACE = re.compile(r"camt\.053\.001\.(0[2-9]|1[0-3])")
 STATEMENT = "/Document/BkToCstmrStmt/Stmt"
 BALANCE, ENTRY = f"{STATEMENT}/Bal", f"{STATEMENT}/Ntry"
@@ -89,6 +90,7 @@ class Reader(ContentHandler):
         self.balances: dict[str, tuple[int, date]] = {}
         self.chosen: bool | None = None  # whether this statement is wanted
         self.namespace: str | None = None
+        self.status_reported = False
         self.statements = self.markup_bytes = 0
 
     def read(self, file: IO[bytes]) -> None:
@@ -201,6 +203,10 @@ class Reader(ContentHandler):
                     texts += own
             self.add(Line(entry.line, day, rest, texts + common))  # zero if details explain it all
             self.details.seek(0)
+        elif entry["status"].upper() not in NOT_BOOKED and not self.status_reported:
+            self.status_reported = True
+            log(f"warning: the entry in line {entry.line} has the unknown status "
+                f"{quoted(entry['status'])}. Only entries with the status BOOK are read")
         self.details.truncate()
 
     def first_day(self, start: str, opened: date, closed: date) -> date:

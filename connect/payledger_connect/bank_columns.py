@@ -107,6 +107,12 @@ class Columns:
         self.others = [one for one, name in enumerate(self.names)
                        if (name or options.no_header) and one not in taken]
         self.known = taken.union(self.others)
+        self.descriptions = self.recognize("reference")
+        # Banks use names such as Details both for a description and for the type of a booking.
+        self.vague = [at for at in self.references
+                      if spellings(self.name(at)).intersection(NAMES["reference"][-1])]
+        self.details_first = "reference" not in dict(self.mapped) and [
+            plain(self.name(at)) for at in self.vague] == ["details", "description"]
         self.unused_fees = [at for at in self.others if FEE_WORDS.search(spaced(self.name(at)))]
         self.nets = [at for at in range(len(self.names)) if NET_WORDS.search(spaced(self.name(at)))]
         if self.line and self.resembles_booking(top[at][1]) and "date" in self.at:

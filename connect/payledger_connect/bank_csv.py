@@ -8,6 +8,7 @@ from datetime import date
 from typing import Callable
 
 from .bank_columns import MONEY, Columns
+from .bank_status import BOOKED, Statuses, status_word
 from .bank_values import (DATE_ORDERS, SYMBOLS, TEXTS_MAX, AmbiguousDate, Line, Statement,
                           read_amount, read_date, with_joined)
 from .csv_rows import SEPARATORS, TextFile, cells_or_none, split
@@ -18,11 +19,21 @@ DIRECTIONS = {
     **dict.fromkeys("in inflow + c cr crdt credit crédit h haben gutschrift bij".split(), 1),
     **dict.fromkeys("out outflow - d dr db dbit debit débit debet s soll belastung af".split(),
                     -1)}
-NOT_BOOKED = {"pending", "reverted", "declined", "failed", "denied", "cancelled", "canceled",
-              "vorgemerkt", "umsatz vorgemerkt"}
+NO_REFERENCE = {"-", "n/a", "none", "nonref", "notprovided"}
+# A text of only these words gives the type of a booking.
+TYPE_WORDS = {*DIRECTIONS, *(
+    "ach atm bacs card check cheque dd deposit direct dslip eft faster incoming online "
+    "outgoing payment pos purchase sepa standing order transfer wire withdrawal basislastschrift "
+    "dauerauftrag folgelastschrift kartenzahlung lastschrift ueberweisung überweisung carte "
+    "prélèvement prelevement virement incasso overboeking bank bgc chq deb fpi fpo so tfr").split()}
+_WORD = re.compile(r"[^\W_]+")
 _SUFFIX = re.compile(r"(.*[0-9]) ?(cr|dr|db|[cdsh])\.?", re.IGNORECASE)
 _LETTER = re.compile(r"[^\W\d_]")
 _NUMBER = re.compile(r"\W*(?:[^\W\d]{1,3}\W*)?[0-9][\W0-9]*(?:[^\W\d]{1,3}\W*)?")
+
+
+def is_type(text: str) -> bool:
+    return text.casefold() in NO_REFERENCE or TYPE_WORDS.issuperset(_WORD.findall(text.casefold()))
 
 
 class Unclear(ValueError):
@@ -71,6 +82,7 @@ class Reader:
         self.name, self.options, self.currency, self.scale = name, options, currency, scale
         self.file = TextFile(path, options.encoding)
         self.columns = Columns(self.file, options, currency)
+        self.statuses = Statuses(self.columns)
         self.order: str | None = options.date_order
         self.scanned = False  # whether the file was searched for its date order
         self.usual_mark = {",": ".", ";": ","}.get(self.columns.separator)
@@ -152,14 +164,23 @@ class Reader:
         return amount
 
     def texts(self, cells: list[str]) -> list[str]:
-        """The reference columns, and then the other cells that have a letter, the longest first."""
+        """The reference columns, and then the other cells that have a letter, the longest first.
+        The first text is shown, so it should say more than the type or status of the booking."""
         columns = self.columns
         if "reference" in columns.fixed:
             return [columns.fixed["reference"]]
         named = [cells[at] for at in columns.references if at < len(cells) and cells[at]]
         others = [cells[at] for at in columns.others
                   if at < len(cells) and _LETTER.search(cells[at])]
-        texts = named[:1] + with_joined(named) + sorted(others, key=len, reverse=True)
+        others.sort(key=len, reverse=True)
+        texts = named[:1] + with_joined(named) + others
+        if not named or ("reference" not in dict(columns.mapped) and (
+                is_type(named[0]) if columns.vague else named[0].casefold() in NO_REFERENCE)):
+            described = [cells[at] for at in columns.descriptions if at < len(cells)]
+            texts[:0] = [text for text in named + described + others
+                         if not is_type(text) and status_word(text) not in BOOKED][:1]
+        elif columns.details_first and named[0].isalpha() and not is_type(named[-1]):
+            texts.insert(0, named[-1])
         for text in texts:  # a stray quote must not swallow the next bookings
             if "\n" in text and any(map(columns.resembles_booking,
                                         text.replace('"', "").split("\n")[1:])):
@@ -177,10 +198,6 @@ class Reader:
                                  f"--ignore {at + 1}")
         for at in columns.others:
             word = cells[at].casefold() if at < len(cells) else ""
-            if word in NOT_BOOKED and all(at != one[0] for one in columns.filters):
-                name = columns.name(at)
-                raise ValueError(f"it may not be booked. Skip such rows with --where "
-                                 f"'{name}!={cells[at]}', or read them with --ignore '{name}'")
             if word != "-" and self.directions.get(word) == -1:
                 self.direction_hint = columns.name(at)
 
@@ -244,6 +261,8 @@ class Reader:
             if self.is_remark(text, values):
                 return []
         self.check_other_cells(cells)
+        if has_money or not values.get("balance"):
+            self.statuses.check(number, cells, bool(values.get("balance")))
         if any(at >= len(cells) for field, at in columns.at.items() if field != "balance"):
             raise ValueError(f"{len(cells)} fields, but the header has {len(columns.names)}")
         if values.get("currency", self.currency).upper() not in (
@@ -272,12 +291,14 @@ class Reader:
             self.fee_question = f"line {number}: {error}"
         self.has_negative |= amount * sign < 0
         self.balance.add(number, amount + fee, balance)
-        return [Line(number, day, fee, [], True)] * bool(fee) + [Line(number, day, amount, texts)]
+        line = Line(number, day, amount, texts)
+        return [line._replace(amount=fee, fee=True), line] if fee else [line]
 
     def read_rows(self, add: Callable[[Line], None]) -> tuple[Line, Line] | None:
         """Passes on each booking. Returns the first and the last."""
         columns, errors = self.columns, []
         first = last = None
+        waiting: list[Line] = []  # the lines of the last booking, which share their texts
         for number, text in self.file.rows(columns.separator, columns.line):
             try:
                 cells = split(text, columns.separator)
@@ -286,10 +307,10 @@ class Reader:
                 lines = self.bookings(number, text, cells)
                 if not lines and last and len(last.texts) < TEXTS_MAX:
                     last.texts.extend(self.texts(cells))  # a remark can continue a booking's text
-                for line in lines:
-                    if last:
-                        add(last)
-                    first, last = first or line, line
+                if lines:
+                    for line in waiting:
+                        add(line)
+                    first, last, waiting = first or lines[0], lines[-1], lines
             except ValueError as error:
                 errors.append(f"line {number}: {error}")
                 if len(errors) == ERRORS_MAX or isinstance(error, Unclear):
@@ -300,7 +321,8 @@ class Reader:
             raise ValueError(errors[-1])
         if not (first and last):
             return None
-        add(last)
+        for line in waiting:
+            add(line)
         return first, last
 
     def read(self, add: Callable[[Line], None], finish: Callable[[Statement], None]) -> None:
@@ -309,6 +331,7 @@ class Reader:
         if summary := columns.summary():
             log(f"{self.name}: {summary}")
         ends = self.read_rows(add)
+        self.statuses.finish()
         if self.fee_question and self.balance.oldest_first is None:
             raise ValueError(self.fee_question)
         if self.file.legacy:

@@ -22,7 +22,9 @@ CUT_LENGTHS = (35, 70, 140)  # at which banks cut or wrap a text
 DATE_ORDERS = ("dmy", "mdy", "ymd")
 MONTHS = ("january february march april may june july august september october november "
           "december").split()
-_WHOLE = re.compile(r"[0-9]+|[1-9][0-9]{0,2}([ \u00a0\u202f.,'’])[0-9]{3}(\1[0-9]{3})*")
+# Digits are in groups of three. In South Asia, only the last group has three and the others two.
+_WHOLE = re.compile(r"[0-9]+|[1-9][0-9]{0,2}([ \u00a0\u2009\u202f.,'’])"
+                    r"(?:(?:[0-9]{3}\1)*|(?:[0-9]{2}\1)+)[0-9]{3}")
 _SIGNED = re.compile(r"[-−](.*)|(.*)[-−]|\((.*)\)")
 _DATE = re.compile(r"(\w+)([-/.]|,? |\. )(\w+)(?:[-/.]|,? |\. )([0-9]+)\.?"
                    r"(?:(?:t|,? )[0-9]{1,2}:[0-9:.]+ ?(?:[a-z]{1,4}|[-+][0-9:]+)?)?")

@@ -19,7 +19,7 @@ KINDS_MAX = 32  # of one day; with more, its references do not tell runs apart
 WAYS_MAX = 64  # for one row; further ones are less likely
 WHOLES_MAX = 10_000  # with more unmatched rows, the files do not belong to the account
 OTHER = {"bank": "book", "book": "bank"}
-COLUMNS = {"bank": "statement, source, day, ?, reference, texts, fee",
+COLUMNS = {"bank": "statement, source, day, ?, reference, texts, fee, row_texts",
            "book": "source, day, ?, reference, key"}
 ALL_NAMES = """
 DELETE FROM names;

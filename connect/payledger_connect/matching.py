@@ -15,9 +15,11 @@ from .bank_values import CUT_LENGTHS, TEXTS_MAX, Line
 
 Choice = Callable[[str, List[str]], Optional[str]]  # from an amount and texts to a reference
 # Amounts are text, because SQLite's integers have only 64 bits. Days are ordinals. A key is a
-# reference in the form of `key_of`, and `texts` has a line's keys, one a line.
+# reference in the form of `key_of`, and `texts` has a line's keys, one a line. A fee has no
+# texts, so that it can be part of a whole day. Those of its row are in `row_texts`.
 TABLES = """
-CREATE TABLE bank (n INTEGER PRIMARY KEY, statement, source, day, amount, reference, texts, fee);
+CREATE TABLE bank (n INTEGER PRIMARY KEY, statement, source, day, amount, reference, texts, fee,
+    row_texts);
 CREATE TABLE book (n INTEGER PRIMARY KEY, source, day, amount, reference, key);
 CREATE TABLE pairs (bank INTEGER PRIMARY KEY, book INTEGER UNIQUE, verdict);
 CREATE VIEW open_bank AS SELECT * FROM bank WHERE n NOT IN (SELECT bank FROM pairs);
@@ -107,9 +109,10 @@ class Matcher:
             texts = line.texts[:TEXTS_MAX]
             texts += [part for text in texts if "+" in text for part in _SEPA_TAG.split(text)]
             keys = "\n".join(filter(None, dict.fromkeys(map(key_of, texts))))
-            self.sql.execute("INSERT INTO bank VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)", (
+            shown = texts[0] if texts else ""
+            self.sql.execute("INSERT INTO bank VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?)", (
                 statement, line.number, line.day.toordinal(), str(line.amount),
-                texts[0] if texts else "", keys, line.fee))
+                *(("", "", True, keys) if line.fee else (shown, keys, False, ""))))
 
     def add_payment(self, id_: str, day: date, amount: int, reference: str) -> None:
         if amount:

@@ -10,7 +10,7 @@ from typing import Iterable
 from payledger import Client, LedgerError, format_amount
 from payledger.types import PaymentGetResult
 
-from . import groups, transit
+from . import fees, groups, transit
 from .bank_values import read_amount, read_date
 from .ledger import report_time
 from .matching import Matcher, key_of
@@ -182,12 +182,14 @@ class Reconciliation:
         matcher, days, bounds = self.matcher, self.options.days, self.bounds
         matcher.pair(days)
         groups.match_named(matcher)
+        fees.match(matcher, days)
         matcher.pair_differing(days)
         whole_days = groups.WholeDays(matcher, bounds, self.bank_closing is not None,
                                       self.options.allow_in_transit)
         if count := whole_days.match(lambda text: self.look_up(client, text) is not None):
             log(f"groups paired by their sum, without references: {count}. The rows of a group "
                 "have the same bank_line or payment")
+        fees.pair_differing(matcher)
         matcher.pair_possible(days)
         in_time = transit.unpair_overdue(matcher.sql, bounds, self.money)
         matcher.find_rivals(self.first)

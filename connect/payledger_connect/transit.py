@@ -24,7 +24,7 @@ WHERE day < :start AND day > :end - :days OR day BETWEEN :first AND min(:last, :
 """
 ASSUMED_LINE = """
 INSERT INTO bank SELECT NULL, NULL, NULL, CASE WHEN day < :start THEN :end + 1 ELSE :start - 1 END,
-    amount, '', '', 0 FROM book WHERE n = :n
+    amount, '', '', 0, '' FROM book WHERE n = :n
 """
 
 
