@@ -2,33 +2,27 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 
 	"payledger"
 )
 
-const (
-	currency    = "EUR"
-	network     = "network" // what the programme owes the card network
-	holdSeconds = 7 * 24 * 3600
-)
+// attemptsMax bounds how often a message is planned again, such as after losing a race.
+const attemptsMax = 16
 
-// message is what the card network sends. It sends a message again until it gets a reply.
-type message struct {
-	Type string
-	// ID is the network's number of this message, unique for its type.
-	ID   string
-	Card string
-	// Original is the ID of the authorization, or in a refund that of the clearing. A clearing
-	// without an authorization has none.
-	Original string
-	// Amount is in cents.
-	Amount *payledger.Amount
+// receipt records that a message was handled. It is the metadata of a payment that moves no money.
+type receipt struct {
+	Message  message
+	Approved int64               // cents
+	Declined payledger.ErrorCode `json:",omitempty"`
+	Hold     string              `json:",omitempty"` // the id of the hold that the message created
+	// Attempt is random, so that the receipt of another process never counts as a replay.
+	Attempt string
 }
 
-// issuer books the network's messages. It has no database, because it derives each payment id from
-// the message.
+// issuer books the network's messages. It has no database, because the ledger keeps its receipts.
 type issuer struct {
 	client    *payledger.Client
 	namespace string
@@ -46,70 +40,129 @@ func (s *issuer) id(kind, number string) string {
 	return id
 }
 
-func (s *issuer) book(ctx context.Context, m message) (*payledger.PaymentCreateResult, error) {
-	if m.ID == "" {
-		return nil, fmt.Errorf("%w: the message has no id", payledger.ErrInvalid)
-	}
-	id, reference, hold := s.id(m.Type, m.ID), m.Type+" "+m.ID, s.id("authorization", m.Original)
-	switch m.Type {
-	case "authorization":
-		return s.client.Reserve(ctx, payledger.ReserveParams{ID: id, Reference: reference,
-			Debit: "card:" + m.Card, Credit: network, Amount: m.Amount, HoldSeconds: holdSeconds})
-	case "increment":
-		return s.client.ReserveMore(ctx, payledger.ReserveMoreParams{ID: id, Reference: reference,
-			Raise: hold, Amount: m.Amount})
-	case "partial_reversal":
-		return s.client.Lower(ctx, payledger.LowerParams{ID: id, Reference: reference,
-			Lower: hold, Amount: m.Amount})
-	case "reversal":
-		return s.client.Release(ctx, payledger.ReleaseParams{ID: id, Reference: reference, Release: hold})
-	case "clearing":
-		return s.clear(ctx, m, reference, hold)
-	case "refund":
-		sale, err := s.client.Payment.Get(ctx, payledger.PaymentGetParams{Reference: "clearing " + m.Original})
-		if err != nil {
-			return nil, err
-		}
-		return s.client.RefundAmount(ctx, payledger.RefundAmountParams{ID: id, Reference: reference,
-			Refund: sale.ID, Amount: m.Amount})
-	}
-	return nil, fmt.Errorf("%w: unknown message type %q", payledger.ErrInvalid, m.Type)
-}
-
-// clear books money that has already moved. The forced capture works whatever has become of the
-// hold. If there never was one, a forced payment follows. Both have the same reference, so at most
-// one of them posts.
-func (s *issuer) clear(ctx context.Context, m message, reference, hold string) (*payledger.PaymentCreateResult, error) {
-	if m.Original != "" {
-		result, err := s.client.CaptureAmount(ctx, payledger.CaptureAmountParams{
-			ID: s.id("clearing", m.ID), Reference: reference, Capture: hold, Amount: m.Amount, Force: true})
-		if code := refusal(err); code != payledger.CodePaymentNotFound && code != payledger.CodeOriginalDiffers {
-			return result, err
-		}
-	}
-	return s.client.Pay(ctx, payledger.PayParams{ID: s.id("unauthorized_clearing", m.ID),
-		Reference: reference, Debit: "card:" + m.Card, Credit: network, Amount: m.Amount, Force: true})
-}
-
-// refusal returns the code of a final refusal, or "".
-func refusal(err error) payledger.ErrorCode {
-	var failed *payledger.Error
-	if errors.Is(err, payledger.ErrRefused) && errors.As(err, &failed) {
-		return failed.Code
-	}
-	return ""
-}
-
 // reply books a message, and returns the response for the network.
 func (s *issuer) reply(ctx context.Context, m message) string {
-	_, err := s.book(ctx, m)
-	switch {
-	case err == nil:
-		return "approved"
-	case errors.Is(err, payledger.ErrRefused):
-		return "declined: " + string(refusal(err))
-	case errors.Is(err, payledger.ErrInvalid):
+	r, err := s.book(ctx, m)
+	switch code := refusal(err).Code; {
+	case errors.Is(err, payledger.ErrInvalid), isMalformed(code):
 		return "invalid: " + err.Error()
+	case err != nil:
+		return "repeat: " + err.Error() // the money may have moved, so this is not a decline
+	case r.Declined != "":
+		return "declined: " + string(r.Declined)
+	case r.Approved < m.cents():
+		return fmt.Sprint("approved: ", r.Approved)
 	}
-	return "repeat: " + err.Error() // the money may have moved, so this is not a decline
+	return "approved"
+}
+
+// book attempts a message until it has a receipt. After a refusal, it decides what to try next.
+func (s *issuer) book(ctx context.Context, m message) (receipt, error) {
+	err := m.validate()
+	if err != nil {
+		return receipt{}, err
+	}
+	next, inSuspense := receipt{Message: m, Approved: m.cents()}, false
+	for i := 0; i < attemptsMax; i++ {
+		p := plan{issuer: s, receipt: next, inSuspense: inSuspense}
+		err = p.attempt(ctx)
+		switch refused := refusal(err); {
+		case errors.Is(err, errRace):
+		case refused.Code == payledger.CodeReferenceConflict: // another message has this number
+			return receipt{Declined: refused.Code}, nil
+		case refused.Code == "", isMalformed(refused.Code), next.Declined != "":
+			return p.receipt, err
+		case types[m.Type].declinable && m.Partial && cents(refused.Available) > 0:
+			next.Approved -= cents(refused.Needed.Sub(refused.Available))
+		case types[m.Type].declinable:
+			next.Approved, next.Declined = 0, refused.Code
+		case refused.Code == payledger.CodeAccountNotFound, refused.Code == payledger.CodeAccountClosed:
+			inSuspense = true
+		case refused.Code == payledger.CodeHoldEnded, refused.Code == payledger.CodeExceedsOriginal:
+			// The hold expired or the sale was refunded after the plan had read it.
+		default:
+			return receipt{}, err
+		}
+	}
+	return receipt{}, err
+}
+
+var errRace = errors.New("another process has booked a related message")
+
+// attempt sends the message's receipts and payments as one atomic batch. A receipt's id comes from
+// its position in the topic, so the batch fails if the topic has grown since it was read.
+func (p *plan) attempt(ctx context.Context) error {
+	var batch []payledger.BatchItem
+	for _, topic := range p.Message.topics() {
+		prefix := p.id("topic", topic)
+		found, err := p.receipts(ctx, prefix)
+		if err != nil {
+			return err
+		}
+		p.earlier = append(p.earlier, found...)
+		position := fmt.Sprintf("%s %06d", prefix, len(found))
+		batch = append(batch, payledger.BatchItem{ID: p.id("receipt", position), Reference: position,
+			Debit: received, Credit: handled, Amount: payledger.Units(1)})
+	}
+	if first, isDuplicate := p.find(p.Message.Type, p.Message.ID); isDuplicate {
+		if fmt.Sprint(first.Message) != fmt.Sprint(p.Message) {
+			first.Declined = payledger.CodeIdempotencyMismatch
+		}
+		p.receipt = first
+		return nil
+	}
+	if p.Declined == "" {
+		if err := p.decide(ctx); err != nil {
+			return err
+		}
+	}
+	p.Attempt = payledger.NewID()
+	for i := range batch {
+		batch[i].Metadata = payledger.Metadata{"receipt": p.receipt}
+	}
+	result, err := p.client.Payment.Batch(ctx, payledger.PaymentBatchParams{
+		Mode: payledger.BatchModeAtomic, Items: append(batch, p.payments...)})
+	if err != nil {
+		return err
+	}
+	for _, item := range result.Refused {
+		switch data := item.Error.Data; {
+		case data.Code == payledger.CodeBatchAborted:
+		case int(item.Index) >= len(batch) && !data.Retryable:
+			return &payledger.Error{Kind: payledger.ErrRefused, Code: data.Code, Message: item.Error.Message, Data: data}
+		case data.Code == payledger.CodeIdempotencyMismatch:
+			return errRace
+		default:
+			return fmt.Errorf("cannot book the message: %s", item.Error.Message)
+		}
+	}
+	return nil
+}
+
+// receipts returns the receipts of a topic in their order of arrival.
+func (s *issuer) receipts(ctx context.Context, prefix string) ([]receipt, error) {
+	var found []receipt
+	list := s.client.Payment.List(ctx, payledger.PaymentListParams{ReferencePrefix: prefix})
+	for list.Next() {
+		var r receipt
+		text, _ := json.Marshal(list.Row().Metadata["receipt"]) // it came from JSON
+		if json.Unmarshal(text, &r) != nil || r.Attempt == "" {
+			return nil, fmt.Errorf("the receipt %s is damaged or erased", list.Row().ID)
+		}
+		found = append(found, r)
+	}
+	return found, list.Err()
+}
+
+// refusal returns the details of a final refusal. For any other error, the code is empty.
+func refusal(err error) payledger.ErrorData {
+	var failed *payledger.Error
+	if errors.Is(err, payledger.ErrRefused) && errors.As(err, &failed) {
+		return failed.Data
+	}
+	return payledger.ErrorData{}
+}
+
+func isMalformed(code payledger.ErrorCode) bool {
+	return code == payledger.CodeIDInvalid || code == payledger.CodeFieldInvalid
 }

@@ -27,21 +27,27 @@ func must[T any](value T, err error) T {
 // world is a new programme on the first day of a month, with the card 7.
 type world struct {
 	*testing.T
-	admin  *payledger.Client
-	issuer *issuer
+	admin    *payledger.Client
+	issuer   *issuer
+	url, key string
 }
 
 func newWorld(t *testing.T, loaded int64) world {
 	ledger := payledgertest.New(t)
 	w := world{T: t, admin: ledger.Client}
 	w.advanceTo(1)
-	client := must(payledger.NewWithKey(must(setUp(ctx, w.admin)), payledger.Config{Nodes: []string{ledger.URL}}))
+	w.url, w.key = ledger.URL, must(setUp(ctx, w.admin))
+	client := must(payledger.NewWithKey(w.key, payledger.Config{Nodes: []string{w.url}}))
 	t.Cleanup(func() { client.Close() })
 	w.issuer = must(newIssuer(client, payledger.NewID()))
-	check(w.issuer.issue(ctx, "7"))
-	must(w.admin.Pay(ctx, payledger.PayParams{ID: payledger.NewID(), Debit: "bank", Credit: "card:7",
-		Amount: payledger.Units(loaded)}))
+	w.issue("7", loaded)
 	return w
+}
+
+func (w world) issue(card string, loaded int64) {
+	check(w.issuer.issue(ctx, card))
+	must(w.admin.Pay(ctx, payledger.PayParams{ID: payledger.NewID(), Debit: "bank", Credit: "card:" + card,
+		Amount: payledger.Units(loaded)}))
 }
 
 func (w world) advanceTo(day int) {
@@ -53,7 +59,7 @@ func (w world) advanceTo(day int) {
 func (w world) send(kind, id, original string, cents int64, wanted string) {
 	w.Helper()
 	for i := 0; i < 2; i++ {
-		got := w.issuer.reply(ctx, message{kind, id, "7", original, payledger.Units(cents)})
+		got := w.issuer.reply(ctx, message{Type: kind, ID: id, Card: "7", Original: original, Amount: payledger.Units(cents)})
 		if !strings.HasPrefix(got, wanted) {
 			w.Fatalf("%s %s: got %q, wanted %q", kind, id, got, wanted)
 		}
@@ -80,19 +86,15 @@ func TestIncrementPartialReversalAndRefund(t *testing.T) {
 	w.send("increment", "i2", "a", 3000, "declined: insufficient_funds")
 	w.send("partial_reversal", "p", "a", 3500, "approved")
 	w.expect(10000, 4500, 10500)
-	w.send("refund", "r", "c", 1000, "declined: not_found")
 	w.send("clearing", "c", "a", 4000, "approved")
-	w.expect(6000, 0, 11000)
+	w.expect(6000, 500, 10500)
 	w.send("refund", "r", "c", 1000, "approved")
-	w.send("refund", "r2", "c", 3001, "declined: exceeds_original")
-	w.expect(7000, 0, 11000)
-}
-
-func TestReversal(t *testing.T) {
-	w := newWorld(t, 10000)
-	w.send("authorization", "a", "", 5000, "approved")
-	w.send("reversal", "r", "a", 0, "approved")
-	w.expect(10000, 0, 15000)
+	if refund := must(w.admin.Payment.Get(ctx, payledger.PaymentGetParams{Reference: "refund r"})); refund.Kind != payledger.KindRefund {
+		t.Error("the refund is not linked to its clearing")
+	}
+	w.send("refund_reversal", "v", "r", 400, "approved")
+	w.advanceTo(10)
+	w.expect(6600, 0, 11000)
 }
 
 func TestClearingAfterTheHoldExpiredAndTheMoneyWasSpent(t *testing.T) {
@@ -107,20 +109,63 @@ func TestClearingAfterTheHoldExpiredAndTheMoneyWasSpent(t *testing.T) {
 	w.expect(0, 0, 0)
 }
 
-func TestClearingWithATip(t *testing.T) {
-	w := newWorld(t, 5000)
-	w.send("authorization", "a", "", 5000, "approved")
-	w.send("clearing", "c", "a", 6000, "approved")
-	w.expect(-1000, 0, 9000)
+func TestTheLimitBindsOnlyWhatCanBeDeclined(t *testing.T) {
+	w := newWorld(t, 18000)
+	m := message{Type: "authorization", ID: "a", Card: "7", Amount: payledger.Units(20000), Partial: true}
+	if got := w.issuer.reply(ctx, m); got != "approved: 15000" {
+		t.Fatal(got)
+	}
+	w.send("purchase", "p", "", 1, "declined: limit_exceeded")
+	w.send("advice", "v", "a", 16000, "approved")
+	w.send("advice", "s", "", 500, "approved")
+	w.expect(18000, 16500, 0)
 }
 
-func TestClearingAfterAFreeze(t *testing.T) {
+func TestAClosedOrUnknownCardIsBookedInSuspense(t *testing.T) {
+	w := newWorld(t, 1000)
+	w.send("purchase", "p", "", 1000, "approved")
+	must(w.admin.Account.Update(ctx, payledger.AccountUpdateParams{ID: "card:7", State: payledger.AccountStateClosed}))
+	w.send("reversal", "r", "p", 0, "approved")
+	for card, declined := range map[string]string{"7": "declined: account_closed", "8": "declined: account_not_found"} {
+		for _, line := range []string{"authorization a 5", "authorization z 0", "refund_authorization q 5",
+			"advice v 30", "clearing c>v 20 final", "refund r>c 8", "refund_reversal x>r 1", "chargeback b>c 3"} {
+			m := parse(line, card)
+			if got := w.issuer.reply(ctx, m); got != map[bool]string{true: declined, false: "approved"}[types[m.Type].declinable] {
+				t.Errorf("card %s, %s: %s", card, line, got)
+			}
+		}
+	}
+	if got := w.balance(suspense); got != "-10 0" {
+		t.Error(got)
+	}
+}
+
+func TestAMessageWithAnOriginalNeedsNoCard(t *testing.T) {
 	w := newWorld(t, 10000)
-	w.send("authorization", "a", "", 5000, "approved")
-	check(w.issuer.freeze(ctx, "7"))
-	w.send("authorization", "b", "", 100, "declined: account_frozen")
-	w.send("clearing", "c", "a", 5000, "approved")
-	w.expect(5000, 0, 10000)
+	w.issuer.reply(ctx, parse("authorization a 50", "7"))
+	for _, line := range []string{"increment i>a 10", "clearing c>a 40", "refund r>c 45", "partial_reversal p>a 5"} {
+		m := parse(line, "7")
+		m.Card = ""
+		w.issuer.reply(ctx, m)
+	}
+	w.expect(10500, 1500, 9500)
+}
+
+func TestTheKeyCannotFillACard(t *testing.T) {
+	w := newWorld(t, 1)
+	w.issue("8", 1)
+	w.send("refund", "r1", "", dailyCreditsMax, "approved")
+	for _, source := range []string{"bank", network, suspense, corrections, "card:8", received} {
+		_, err := w.issuer.client.Pay(ctx, payledger.PayParams{ID: payledger.NewID(), Debit: source,
+			Credit: "card:7", Amount: payledger.Units(1), Force: true})
+		if refusal(err).Code == "" {
+			t.Errorf("%s: %v", source, err)
+		}
+	}
+	w.send("refund", "r2", "", 5, "repeat")
+	w.advanceTo(2)
+	w.send("refund", "r2", "", 5, "approved")
+	w.expect(dailyCreditsMax+6, 0, 15000)
 }
 
 func TestClearingWithoutAHold(t *testing.T) {
@@ -138,7 +183,7 @@ func TestADuplicateClearingIsBookedOnce(t *testing.T) {
 	w.send("authorization", "a", "", 5000, "approved")
 	w.send("clearing", "c", "a", 5000, "approved")
 	w.send("clearing", "c", "a", 5001, "declined: idempotency_mismatch")
-	w.send("clearing", "c", "", 5000, "declined: reference_conflict")
+	w.send("clearing", "c", "", 5000, "declined: idempotency_mismatch")
 	w.expect(5000, 0, 10000)
 }
 
@@ -159,7 +204,10 @@ func TestBadMessagesAndOutages(t *testing.T) {
 	w := newWorld(t, 10000)
 	w.send("authorization", "a", "", 5000, "approved")
 	for _, m := range []message{{Type: "clearing", ID: "c", Original: "a"},
-		{Type: "partial_reversal", ID: "p", Original: "a"}, {Type: "other", ID: "o"}, {Type: "reversal"}} {
+		{Type: "partial_reversal", ID: "p", Original: "a"}, {Type: "other", ID: "o"}, {Type: "reversal"},
+		{Type: "refund_reversal", ID: "v", Card: "7"}, parse("refund r -5", "7"), parse("refund r 5", "no card"),
+		parse("refund r 5", ""), parse("authorization b 0", "no card"), parse("clearing c 99999999999", "7"),
+		parse("clearing "+strings.Repeat("c", 5000)+" 5", "7"), parse("refund r>"+strings.Repeat("c", 200)+" 5", "7")} {
 		if got := w.issuer.reply(ctx, m); !strings.HasPrefix(got, "invalid") {
 			t.Errorf("%v: got %q", m, got)
 		}

@@ -2,8 +2,22 @@ package main
 
 import (
 	"context"
+	"strings"
 
 	"payledger"
+)
+
+const (
+	currency    = "EUR"
+	holdSeconds = 7 * 24 * 3600
+	// dailyCreditsMax is how many cents the issuer's key can put on all cards together in a day.
+	dailyCreditsMax = 10_000_000
+
+	network     = "network"     // what the programme owes the card network
+	suspense    = "suspense"    // takes the place of a card that is closed or unknown
+	corrections = "corrections" // passes on debits that are not spending, so that no limit counts them
+	// A receipt moves one unit of its own currency between these two accounts.
+	received, handled, receiptCurrency = "messages:received", "messages:handled", "MSG"
 )
 
 // monthlyLimits has the first limit of each tier, in cents. New cards have the tier basic.
@@ -15,10 +29,17 @@ func setUp(ctx context.Context, admin *payledger.Client) (string, error) {
 	if _, err := admin.Currency.Define(ctx, currency, 2); err != nil {
 		return "", err
 	}
+	if _, err := admin.Currency.Define(ctx, receiptCurrency, 0); err != nil {
+		return "", err
+	}
 	// The network can refund a purchase after the programme has settled with it.
 	for _, account := range []payledger.AccountOpenParams{
 		{ID: "bank", Currency: currency, Normal: payledger.NormalSideDebit},
 		{ID: network, Currency: currency, Overdraft: payledger.Unlimited},
+		{ID: suspense, Currency: currency, Overdraft: payledger.Unlimited},
+		{ID: corrections, Currency: currency},
+		{ID: received, Currency: receiptCurrency, Overdraft: payledger.Unlimited},
+		{ID: handled, Currency: receiptCurrency},
 	} {
 		if _, err := admin.Account.Open(ctx, account); err != nil {
 			return "", err
@@ -35,9 +56,17 @@ func setUp(ctx context.Context, admin *payledger.Client) (string, error) {
 			return "", err
 		}
 	}
+	// The key can overdraw all of its accounts, so only rules stop it from filling a card.
+	for source, most := range map[string]int64{network: dailyCreditsMax, suspense: 0, corrections: 0, "card:*": 0} {
+		_, err := admin.Rule.Create(ctx, payledger.RuleCreateParams{ID: "from-" + strings.TrimSuffix(source, ":*"),
+			Debit: source, Credit: "card:*", Currency: currency, Max: payledger.Units(most), Per: payledger.LimitPeriodDay})
+		if err != nil {
+			return "", err
+		}
+	}
 	key, fingerprint := payledger.NewKey()
 	_, err := admin.User.Create(ctx, payledger.UserCreateParams{ID: "issuer", Fingerprint: fingerprint,
-		Role: payledger.UserRolePay, Accounts: []string{"card:*", network},
+		Role: payledger.UserRolePay, Accounts: []string{"card:*", network, suspense, corrections, received, handled},
 		May: []string{payledger.UserPermissionForcePay, payledger.UserPermissionFreeze, payledger.UserPermissionTier}})
 	return key, err
 }

@@ -100,7 +100,7 @@ async def the_card_programme_passes_its_tests_and_survives_a_killed_leader(run):
            "GOFLAGS": "-buildvcs=false", "GOPROXY": "off", "CARDS_NAMESPACE": str(uuid.uuid4()),
            "PAYLEDGERD": os.path.abspath(run.binary("payledgerd")),
            "PAYLEDGER_NODES": ",".join(addresses(cluster)), **inherited()}
-    await output("go", "test", "-count=1", "-vet=off")
+    await output("go", "test", "-count=1", "-vet=off", run.rounds("-short", "-short=false"))
     await output("go", "build", "-o", cards)
     key = await output(cards, "-set-up")
     await output(cards, "-issue", "7")
