@@ -113,6 +113,11 @@ static bool survey_batch(struct ledger *ledger, struct pending *pending,
         if (view->error != STATUS_OK) {
             return false;
         }
+        /* Only its original says that credit pays it. Unexecuted, it would hide its legs. */
+        if (!survey->executes && command.payment.use_expiring) {
+            survey->wants_effects = true;
+            return true;
+        }
         item->last = i + 1 == request->count;
         if (item->disposition == ITEM_FIXED) {
             survey->hopeless = true;
