@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-static void settings_print(struct console *console, const struct zone *zone, bool dates_expiries)
+static void settings_print(struct console *console, const struct zone *zone)
 {
     const struct period_settings *settings = &console->books.settings;
     char time[ZONE_TIME_BYTES];
@@ -25,7 +25,7 @@ static void settings_print(struct console *console, const struct zone *zone, boo
     if (settings->zone[0] != '\0') {
         (void)fprintf(console->out, "the books' time zone is %s\n", settings->zone);
     }
-    if (dates_expiries) {
+    if (console->books.dates_expiries) {
         (void)fprintf(console->out, "unused credit is booked in the period in which it ends\n");
     }
 }
@@ -51,6 +51,12 @@ static enum client_exit boundary_write(struct console *console, bool closes)
     books_boundary_check(console, &zone);
     /* Neither command does the other's work: closing November leaves December closed. */
     const bool done = closes ? time_ns <= now->closed_before_ns : time_ns >= now->closed_before_ns;
+    /* A backlog of expiries can put a close off for much longer than the default timeout. */
+    if (closes && console->books.dates_expiries && !args_has(&console->args, "--timeout")) {
+        caller_close(console->caller);
+        console->caller = NULL;
+        console->options.timeout_ms = CLIENT_TIMEOUT_MS_MAX;
+    }
     struct json_writer writer = console_params(console);
     if (!done) {
         json_field_time(&writer, "closed_before", time_ns);
@@ -110,22 +116,6 @@ static enum client_exit dating_write(struct console *console)
     json_field_boolean(&writer, "date_expiries", strcmp(word, "on") == 0);
     json_object_close(&writer);
     return CLIENT_DONE;
-}
-
-/* A backlog of expiries can delay a close for much longer than the default timeout. */
-static enum client_exit period_call(struct console *console, const char *method,
-                                    struct reply *reply)
-{
-    uint32_t rounds =
-        args_has(&console->args, "--timeout") ? 1 : CLIENT_TIMEOUT_MS_MAX / CLIENT_TIMEOUT_MS;
-    enum call_end sent = CALL_REFUSED;
-    enum client_exit end = console_send(console, method, &sent, reply);
-    while (end == CLIENT_DONE && sent == CALL_UNREACHABLE && --rounds > 0 &&
-           strstr(caller_reason(console->caller), "date_expiries") != NULL) {
-        (void)fprintf(console->errors, "note: waiting for the expiries of this period\n");
-        end = console_send(console, method, &sent, reply);
-    }
-    return end == CLIENT_DONE ? console_end(console, sent, reply) : end;
 }
 
 /* ---- pending payments in the closed period -------------------------------------------------- */
@@ -200,7 +190,7 @@ enum client_exit period_run(struct console *console)
         end = names_zone ? zone_write(console) : span_write(console, strcmp(action, "future") == 0);
     }
     struct reply reply;
-    end = end == CLIENT_DONE ? period_call(console, shows ? "period.get" : "period.set", &reply)
+    end = end == CLIENT_DONE ? console_call(console, shows ? "period.get" : "period.set", &reply)
                              : end;
     if (end != CLIENT_DONE) {
         return end;
@@ -212,7 +202,7 @@ enum client_exit period_run(struct console *console)
         if (!shows) {
             done_print(console, reply.result);
         }
-        settings_print(console, &zone, member_boolean(reply.result, "date_expiries"));
+        settings_print(console, &zone);
     }
     (void)fflush(console->out);
     if (is_known && (shows || names_zone)) {

@@ -8,6 +8,7 @@ void books_take(struct console *console, const struct value *result)
 {
     struct books books = {
         .known = true,
+        .dates_expiries = member_boolean(result, "date_expiries"),
         .seq = member_integer(result, "seq"),
         .settings = {.window_seconds = (uint64_t)member_integer(result, "window_seconds"),
                      .changed_seq = (uint64_t)member_integer(result, "changed_seq"),

@@ -43,6 +43,7 @@ struct currency_scale {
 /* The ledger's period settings. They are all zero until books_read (books.h) has run. */
 struct books {
     bool known;
+    bool dates_expiries;
     struct period_settings settings;
     int64_t seq;    /* at which they were read */
     int64_t now_ns; /* the later of ledger time and this machine's clock */
