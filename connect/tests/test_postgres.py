@@ -111,9 +111,14 @@ class Full(Case):
         pay(self.client, amount=1, effective_at="2020-12-31T23:59:59.9999999Z")
         pay(self.client, amount=20, effective_at="2021-01-01T00:00:00Z")
         pay(self.client, amount=300)
+        self.client.period.set(date_expiries=True)
+        self.client.account.open(id="plan", currency="EUR", main="shop", pays="*",
+                                 expires_at="2200-01-01T00:00:00Z", expires_to="ann")
+        self.client.pay(id=new_id(), debit="bank", credit="plan", amount=4000)
+        self.client.cluster.clock(advance_to="2200-01-02T00:00:00Z")
         copier = self.copier()
         self.catch_up()
-        for before, posted in (("2021-01-01T00:00:00Z", 1), ("2200-01-01T00:00:00Z", 321)):
+        for before, posted in (("2021-01-01T00:00:00Z", 1), ("2200-01-01T00:00:00Z", 4321)):
             self.assertEqual(self.client.account.get(id="ann", effective_before=before)["posted"],
                              posted)
             self.assertEqual(self.query("SELECT sum(amount) FROM payledger.effective_entries "
@@ -134,13 +139,14 @@ class Full(Case):
         legs = [{"debit": "bank", "credit": name, "amount": 100} for name in ("ann", "shop")]
         steps = [("capture", {"amounts": [100, 0], "keep": True}),
                  ("capture", {"amounts": [0, 100], "keep": True}), ("capture", {"amount": 30}),
-                 ("raise", {"amounts": [0, 7]}), ("raise", {"hold_seconds": 9000}), ("release", {}),
+                 ("raise", {"amounts": [0, 7], "force": True}), ("raise", {"hold_seconds": 9000}),
+                 ("release", {}),
                  ("lower", {"amounts": [40, 0]}), ("capture", {"amounts": [150, 5], "force": True}),
                  ("capture", {"amounts": [120, 0], "force": True, "keep": True})]
         chance, holds = random.Random(1), []
         for series in [*itertools.product(steps, repeat=2),
                        *(chance.choices(steps, k=5) for _ in range(40))]:
-            holds.append(hold := create(legs=legs, hold_seconds=3600))
+            holds.append(hold := create(legs=legs, hold_seconds=3600, force=len(holds) % 2 == 0))
             for name, fields in series:
                 create(**{name: hold}, **fields)
         self.assertEqual(self.check_holds(), {"held", "captured", "released", "expired"})

@@ -200,6 +200,12 @@ async def an_atomic_batch_and_its_simulation_see_earlier_items(run):
             done = (await node.call(method, {"mode": "atomic", "items": items}))["results"]
             legs = [amounts(one.get("result", one)) for one in done[1:]]
             assert legs == [[30, 0], [5, 0], [25, 15], [25, 0]], (method, done)
+        await node.pay(payment("promo", "plan", 20), reserved := hold(30, use_expiring=True))
+        capture = follow("capture", reserved, amount="25")
+        items = [capture, follow("refund", capture, amount="7")]
+        for method in ("payment.simulate", "payment.batch"):
+            done = (await node.call(method, {"mode": "atomic", "items": items}))["results"]
+            assert [amounts(one.get("result", one)) for one in done] == [[20, 5], [2, 5]], done
 
 
 @case(60)

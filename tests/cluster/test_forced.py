@@ -115,7 +115,7 @@ async def bad_input_names_its_field_and_records_nothing(run):
         seq = (await node.call("ledger.info"))["seq"]
         for params, code, field in (
                 (follow("capture", first, force=True), "missing_field", "amount"),
-                (hold(1, force=True), "fields_exclusive", "force"),
+                (hold(1, force=True, up_to=True), "fields_exclusive", "force"),
                 (payment("ann", "shop", 1, force=True, up_to=True), "fields_exclusive", "force"),
                 (follow("release", first, force=True), "fields_exclusive", "force"),
                 (follow("lower", first, amount="1", force=True), "fields_exclusive", "force"),

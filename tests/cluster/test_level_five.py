@@ -53,7 +53,7 @@ async def nobody_takes_more_after_the_raise(run):
         assert (await node.call("ledger.info"))["seq"] == seq
         await node.client.refused(CREATE, follow("refund", split, amount="5"), "original_differs")
 
-        assert (await node.call("cluster.upgrade"))["level"] == 5
+        assert (await node.call("cluster.upgrade", {"to": 5}))["level"] == 5
         await node.pay(follow("refund", split, amount="5"))
         before = await state(node, "ann", "shop")
         clients = {name: await node.connect(f"user:{key_of(name)}@") for name in USERS}

@@ -138,7 +138,8 @@ static void purchase_write(struct dice *dice, struct buffer *out, uint64_t numbe
         const uint64_t seconds = dice_between(dice, 1, 4);
         oracle_expect_hold(number, seconds);
         write_format(out, ",\"hold_seconds\":%llu", (unsigned long long)seconds);
-    } else if (dice_chance(dice, 20)) {
+    }
+    if (is_hold ? number % 5 == 0 : dice_chance(dice, 20)) {
         write_format(out, ",\"force\":true");
     }
     const uint64_t slot = dice_below(dice, RECENT);
@@ -154,7 +155,7 @@ static void follower_write(struct dice *dice, struct buffer *out, uint64_t numbe
     const bool is_hold = cards.recent[slot].is_hold;
     const enum field follows = is_hold ? kinds[dice_below(dice, ARRAY_COUNT(kinds))] : FIELD_REFUND;
     const bool force =
-        (follows == FIELD_CAPTURE || follows == FIELD_REFUND) && dice_chance(dice, 40);
+        follows == FIELD_RAISE ? number % 3 == 0 : follows != FIELD_LOWER && dice_chance(dice, 40);
     const uint64_t amount = dice_between(dice, 1, force && follows == FIELD_CAPTURE ? 300 : 80);
     const struct uuid uuid = payment_uuid(cards.recent[slot].number);
     char original[UUID_TEXT_BYTES];

@@ -1,5 +1,5 @@
 /*
- * With --cards, clients also send what feature level 5 adds: expiring credit, forced payments and
+ * With --cards, clients also send what levels 5 and 6 add: expiring credit, forced payments and
  * captures, lowered holds, totals over several sources, and changes of limits.
  */
 #ifndef TESTS_SIMULATION_CARDS_H

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "ledger/dates/dates.h"
 #include "node/state/internal.h"
+#include "tests/simulation/cards.h"
 #include "tests/simulation/oracle.h"
 #include "tests/support/model_dates.h"
 
@@ -50,6 +51,9 @@ void periods_change_write(struct dice *dice, struct buffer *out)
                start_ns - (int64_t)dice_between(dice, 1, QUARTERS) * MODEL_QUARTER_NS);
     if (dice_chance(dice, 50)) {
         write_format(out, ",\"if_seq\":%llu", (unsigned long long)oracle_seq());
+    }
+    if (cards_begun()) {
+        write_format(out, ",\"date_expiries\":%s", oracle_seq() % 4 != 0 ? "true" : "false");
     }
     write_format(out, "}");
 }

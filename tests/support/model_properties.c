@@ -37,6 +37,9 @@ static void credit_is_spent_in_time(const struct model_books *books,
         MUST(model_fresh(whole, i) == 0 || outcome->time_ns < source->credit.expires_ns ||
                  (whole->passes_expiry && !is_chosen),
              "expired credit is never spent");
+        MUST(model_fresh(whole, i) == 0 || outcome->time_ns < source->credit.expires_ns ||
+                 (whole->hold_seconds == 0 && whole->follows != FIELD_RAISE),
+             "expired credit is never newly held");
         MUST(!is_chosen || (may_be_paid(books, leg->debit, leg->credit) &&
                             source->credit.main == model_main_of(whole)),
              "credit pays only its payees, and only for its main account");

@@ -8,6 +8,7 @@
 #include "tests/support/check.h"
 
 #define SECOND_NS         INT64_C(1000000000)
+#define GRID_NS           (4 * SECOND_NS)
 #define PICK(world, list) ((list)[model_below(world, ARRAY_COUNT(list))])
 
 /* By model_account_command, 3 and 15 have no overdraft limit, 21 has one, and 9 is debit-normal. */
@@ -63,8 +64,7 @@ static int credit_draw(struct model_world *world)
 /* On a coarse grid, so that accounts expire together. Some times are past. */
 static int64_t expiry_draw(struct model_world *world)
 {
-    const int64_t grid_ns = 4 * SECOND_NS;
-    return (world->leader.now_ns / grid_ns + (int64_t)model_below(world, 10)) * grid_ns + 1;
+    return (world->leader.now_ns / GRID_NS + (int64_t)model_below(world, 10)) * GRID_NS + 1;
 }
 
 static struct model_command open_draw(struct model_world *world)
@@ -323,8 +323,78 @@ struct model_command model_random_card_payment(struct model_world *world)
     return command;
 }
 
+/* ---- atomic batches whose items follow each other ------------------------------------------- */
+
+void model_random_card_chain(struct model_world *world, struct model_command *chain, uint32_t count)
+{
+    static const enum field kinds[] = {FIELD_CAPTURE, FIELD_CAPTURE, FIELD_CAPTURE,
+                                       FIELD_RAISE,   FIELD_LOWER,   FIELD_RELEASE};
+    chain[0] = model_random_card_payment(world);
+    for (uint32_t i = 1; i < count; i++) {
+        const struct model_payment *before = chain[model_below(world, i)].payment;
+        const bool is_hold = before->hold_seconds != 0;
+        const bool has_posted = !is_hold && model_follower_posts(before->follows);
+        const bool is_original = before->follows == FIELD_NONE || before->follows == FIELD_CAPTURE;
+        chain[i] = model_random_card_payment(world);
+        struct model_payment *next = chain[i].payment;
+        *next = (struct model_payment){.id = next->id,
+                                       .reference = MODEL_NONE,
+                                       .follows = has_posted ? FIELD_REFUND : PICK(world, kinds),
+                                       .original = is_original ? before->id + 1 : before->original};
+        if (next->follows == FIELD_RAISE || next->follows == FIELD_LOWER ||
+            (next->follows != FIELD_RELEASE && model_one_in(world, 2))) {
+            next->amounts_given = next->short_form = true;
+            next->legs_count = 1;
+            next->legs[0].amount = 1 + model_below(world, 40);
+        }
+    }
+}
+
+/* ---- settings ------------------------------------------------------------------------------- */
+
+/* Closes up to the end of some credit, or 1 ns beside it. */
+struct model_command model_random_card_period(struct model_world *world)
+{
+    const int64_t end_ns = world->leader.now_ns / GRID_NS * GRID_NS + 1;
+    struct model_command command = {.kind = COMMAND_PERIOD_SET};
+    command.period.has_closed_before = !model_one_in(world, 4);
+    command.period.closed_before_ns = end_ns - 1 + (int64_t)model_below(world, 3);
+    command.period.has_date_expiries = model_one_in(world, 3);
+    command.period.date_expiries = !model_one_in(world, 4);
+    sender_draw(world, &command);
+    return command;
+}
+
+/* Two parents set the rates of delegates, and an administrator changes what those parents may. */
+static struct model_command rate_draw(struct model_world *world)
+{
+    const int parent = (int)model_below(world, 2);
+    const int user = MODEL_CARD_USERS + (int)model_below(world, MODEL_USERS - MODEL_CARD_USERS);
+    struct model_command command = {.kind = COMMAND_USER_UPDATE, .sender = MODEL_LOCAL};
+    struct model_change *change = &command.change;
+    change->has_rate = true;
+    change->rate = model_below(world, 4);
+    if (model_one_in(world, 4)) {
+        change->user = parent;
+        change->has_may = true;
+        change->may = model_card_user(parent).change.may | (model_one_in(world, 4) ? 0 : MAY_RATE);
+        return command;
+    }
+    command.sender = parent + 1;
+    command.sender_key = 1;
+    change->user = model_one_in(world, 10) ? parent : user;
+    command.kind =
+        world->model.users.users[change->user].exists ? COMMAND_USER_UPDATE : COMMAND_USER_CREATE;
+    change->has_role = command.kind == COMMAND_USER_CREATE || model_one_in(world, 10);
+    change->has_frozen = model_one_in(world, 6);
+    return command;
+}
+
 struct model_command model_random_card_change(struct model_world *world)
 {
+    if (world->model.level >= 6 && model_one_in(world, 4)) {
+        return model_one_in(world, 4) ? model_random_card_period(world) : rate_draw(world);
+    }
     const uint64_t what = model_below(world, 20);
     if (what < 8) {
         return what < 4 ? limit_draw(world) : limit_update_draw(world);

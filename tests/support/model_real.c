@@ -30,6 +30,7 @@ enum code model_run_own(struct model *model, const struct payment *own, uint64_t
     }
     const struct model_record *kept = model_expire(model, account, &own->id, term, time_ns);
     assert_true(own->legs_count == 2 && own->legs[0].amount == kept->payment->legs[0].amount);
+    assert_true(own->effective_at_ns == kept->payment->effective_at_ns);
     return kept->outcome.code;
 }
 

@@ -86,7 +86,9 @@ void model_sight_legs(struct model *model, const struct model_payment *whole, bo
         kept->accounts |= (uint64_t)1 << whole->legs[i].debit;
     }
     if (only_last) {
-        kept->legs_count = kept->legs_count > 0 ? 1 : 0;
+        /* A follower that was sent with a total names no accounts. */
+        const bool was_divided = whole->original != 0 && kept->legs_count > 1;
+        kept->legs_count = kept->legs_count > 0 && !was_divided ? 1 : 0;
     } else if (whole->original == 0) {
         kept->legs_count = whole->legs_count;
         kept->has_one_payer = whole->legs_count == 1;

@@ -109,6 +109,10 @@ struct model_command model_card_user(int user);
 struct model_command model_random_card_payment(struct model_world *world);
 /* Of an account, a mandate or a rule. */
 struct model_command model_random_card_change(struct model_world *world);
+struct model_command model_random_card_period(struct model_world *world);
+/* Draws the items of an atomic batch, each of which follows an earlier one or its original. */
+void model_random_card_chain(struct model_world *world, struct model_command *chain,
+                             uint32_t count);
 
 /* ---- model_engine.c ------------------------------------------------------------------------ */
 

@@ -222,12 +222,13 @@ static void cards_draw(const struct office *office, uint64_t random, int *sender
         one->legs[0] = (struct model_leg){OFFICE_SELLER, through, MODEL_NONE, amount};
         one->legs[1] = (struct model_leg){through, OFFICE_SHOP, MODEL_NONE, onward};
         one->legs_count = 2;
-        one->force = one->hold_seconds == 0 && below(&random, 3) != 0;
+        one->force = (one->hold_seconds == 0 || office->model.level >= 6) && below(&random, 3) != 0;
         *sender = 0;
     } else if (one->follows == FIELD_NONE && below(&random, 4) != 0) {
         one->legs_count = 1;
         one->legs[0].up_to = false;
-        one->force = *sender == OFFICE_CLERK && one->hold_seconds == 0 && below(&random, 3) == 0;
+        one->force = *sender == OFFICE_CLERK &&
+                     (one->hold_seconds == 0 || office->model.level >= 6) && below(&random, 3) == 0;
         one->use_expiring = below(&random, 3) != 0;
         one->legs[0].debit = one->use_expiring ? OFFICE_SELLER : OFFICE_SHOP;
         one->legs[0].credit =

@@ -157,7 +157,7 @@ class Credit:
             self.seen["refunds into expired credit"] += self._has_expired(sources, amounts)
             return "posted", list(zip(sources, amounts))
         is_past = self.now >= self._ends_ns(first)
-        if "force" not in asked and (is_past or not any(left)):
+        if (kind != "capture" or "force" not in asked) and (is_past or not any(left)):
             return "hold_ended", []
         code, amounts = self._change_hold(kind, sources, left, total, "force" in asked)
         if code == "posted" and kind == "capture":
@@ -168,7 +168,7 @@ class Credit:
     def _change_hold(self, kind: str, sources: list[str], left: list[int], total: int,
                      force: bool) -> tuple[str, list[int]]:
         if kind == "raise":
-            return self._spend(sources, total, False)
+            return self._spend(sources, total, force)
         if kind == "lower" and total < sum(left):
             self.seen["lowers"] += 1
             return "posted", _take(total, left[::-1])[::-1]

@@ -76,13 +76,15 @@ class Load(Base):
             key = AGENT if customer == LENT else None
             if rng.random() < 0.6:
                 params["hold_seconds"] = 2
-            elif key is None and rng.random() < 0.1:
+            if key is None and rng.random() < 0.1:
                 params["force"] = True
         else:
             is_late = bool(self.old_holds) and draw > 0.85
             first = rng.choice(self.old_holds if is_late else self.purchases)
             params = self._follower(first)
             key = AGENT if first["debit"] == LENT and "raise" in params else None
+            if key is None and "raise" in params and rng.random() < 0.3:
+                params["force"] = True
         ask: Ask = self.ask("transfer", params, key=key)
         return ask
 

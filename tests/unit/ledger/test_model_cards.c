@@ -36,17 +36,25 @@ static bool needs_level_5(const struct model_command *command)
             (command->grant.counts_forced || command->grant.counts_all_tiers));
 }
 
-/* At level 4 the ledger rejects what is new, and judges the rest as before. */
-static void level_4_run(void)
+static bool needs_level_6(const struct model_command *command)
+{
+    const struct model_payment *payment = command->payment;
+    return payment != NULL
+               ? payment->force && (payment->hold_seconds != 0 || payment->follows == FIELD_RAISE)
+               : command->period.has_date_expiries || command->change.may >= MAY_RATE;
+}
+
+/* Below `level` the ledger rejects what is new, and judges the rest as before. */
+static void early_run(uint32_t level, bool (*is_new)(const struct model_command *command))
 {
     for (int i = 0; i < TOO_EARLY; i++) {
-        world.model.level = LEVEL_CARDS;
+        world.model.level = level;
         const struct model_command command = i < MODEL_CARD_USERS ? model_card_user(0)
                                              : model_one_in(&world, 4)
                                                  ? model_random_card_change(&world)
                                                  : model_random_card_payment(&world);
-        world.model.level = LEVEL_CARDS - 1;
-        if (!needs_level_5(&command)) {
+        world.model.level = level - 1;
+        if (!is_new(&command)) {
             model_submit(&world, REQUEST_SINGLE, &command, 1);
             model_settle(&world);
             continue;
@@ -60,7 +68,7 @@ static void level_4_run(void)
     }
 }
 
-static void books_open(bool begins_at_level_4)
+static void books_open(bool begins_early)
 {
     for (int i = 0; i < 3; i++) {
         run((struct model_command){.kind = COMMAND_CURRENCY_CREATE, .currency = i, .scale = 2});
@@ -69,13 +77,17 @@ static void books_open(bool begins_at_level_4)
     for (int i = 0; i < ACCOUNTS; i++) {
         run(model_account_command(&world, i));
     }
-    if (begins_at_level_4) {
-        level_4_run();
+    if (begins_early) {
+        early_run(LEVEL_CARDS, needs_level_5);
     }
     run((struct model_command){.kind = COMMAND_LEVEL_RAISE, .level = LEVEL_CARDS});
     for (int i = 0; i < MODEL_CARD_USERS; i++) {
         run(model_card_user(i));
     }
+    if (begins_early) {
+        early_run(LEVEL_ADVICE, needs_level_6);
+    }
+    run((struct model_command){.kind = COMMAND_LEVEL_RAISE, .level = LEVEL_ADVICE});
 }
 
 /* Often to the very nanosecond at which an account expires, or beside it. */
@@ -89,6 +101,26 @@ static void time_pass(void)
     } else if (model_one_in(&world, 3)) {
         world.leader.now_ns += (int64_t)model_below(&world, 2 * SECOND_NS);
     }
+}
+
+/* Requests go first while credit is due, as they do when many accounts end together. */
+static void backlog_run(void)
+{
+    for (uint64_t steps = 1 + model_below(&world, 12); steps > 0; steps--) {
+        const struct model_command close = model_random_card_period(&world);
+        model_submit(&world, REQUEST_SINGLE, &close, 1);
+        world.leader.ledger->ends_wait = true;
+        model_step(&world);
+    }
+}
+
+static void chain_submit(void)
+{
+    struct model_command chain[3];
+    const uint32_t count = 2 + (uint32_t)model_below(&world, 2);
+    model_random_card_chain(&world, chain, count);
+    model_submit(&world, REQUEST_ATOMIC, chain, count);
+    world.operations += count;
 }
 
 /* ---- the end of a history ------------------------------------------------------------------- */
@@ -205,7 +237,11 @@ static void accepted_count(uint32_t *at, const struct model_record *kept,
     reach(at, "a user's grant", by_user && to_ns != 0 && sent->original == 0);
     reach(at, "a forced grant after the expiry",
           to_ns != 0 && to_ns <= one->made_ns && sent->original == 0);
+    reach(at, "a user's forced hold", by_user && sent->force && one->ends_ns != 0);
+    reach(at, "a forced raise from credit",
+          takes_credit && sent->force && one->follows == FIELD_RAISE);
     reach(at, "an expiry", one->is_expiry);
+    reach(at, "a dated expiry", one->is_expiry && sent->effective_at_ns != 0);
     reach(at, "an expiry on the nanosecond", one->is_expiry && from_ns == one->made_ns);
 }
 
@@ -214,6 +250,12 @@ static void refused_count(uint32_t *at, const struct model_record *kept)
     const struct model_payment *sent = kept->payment;
     const enum code code = kept->outcome.code;
     const bool is_excess = sent->force && sent->follows == FIELD_CAPTURE;
+    const bool is_advice = sent->force && (sent->hold_seconds != 0 || sent->follows == FIELD_RAISE);
+    reach(at, "a forced hold beyond the credit", is_advice && code == CODE_INSUFFICIENT_FUNDS);
+    reach(at, "a forced hold beyond a limit", is_advice && code == CODE_LIMIT_EXCEEDED);
+    reach(at, "a forced hold of expired credit",
+          is_advice && kept->sender <= 0 && code == CODE_ACCOUNT_EXPIRED);
+    reach(at, "a forced raise after the end", is_advice && code == CODE_HOLD_ENDED);
     reach(at, "a refused expiry", sent->is_expiry && code != CODE_OK);
     reach(at, "a refund of an expiry",
           sent->original > world.ids_max && code == CODE_ORIGINAL_DIFFERS);
@@ -269,8 +311,13 @@ static void card_histories_agree_with_the_model(void **state)
         world.cards_percent = 90;
         books_open(history % 4 == 0);
         while (world.operations < OPERATIONS) {
+            chain_submit();
             model_step(&world);
             time_pass();
+            if (model_due(&world.model, world.leader.now_ns) != MODEL_NONE &&
+                model_one_in(&world, 2)) {
+                backlog_run();
+            }
             if (model_one_in(&world, 2)) {
                 model_settle(&world); /* so that later draws know of these payments */
             }
@@ -354,7 +401,7 @@ static int world_open(void **state)
     for (int i = 0; i < 3; i++) {
         run((struct model_command){.kind = COMMAND_CURRENCY_CREATE, .currency = i, .scale = 2});
     }
-    run((struct model_command){.kind = COMMAND_LEVEL_RAISE, .level = LEVEL_CARDS});
+    run((struct model_command){.kind = COMMAND_LEVEL_RAISE, .level = LEVEL_ADVICE});
     run((struct model_command){.kind = COMMAND_ACCOUNT_OPEN, .account = MAIN});
     run((struct model_command){.kind = COMMAND_ACCOUNT_OPEN, .account = UNUSED});
     run((struct model_command){.kind = COMMAND_ACCOUNT_OPEN, .account = SHOP, .unlimited = true});
@@ -433,6 +480,22 @@ static void credit_ends_on_the_nanosecond(void **state)
     (void)pay(0, forced, CODE_OK);
 }
 
+/* The hold ends after the credit, and the leader comes to both at once. */
+static void a_dated_expiry_leaves_out_what_returned(void **state)
+{
+    (void)state;
+    run((struct model_command){.kind = COMMAND_PERIOD_SET,
+                               .period = {.has_date_expiries = true, .date_expiries = true}});
+    (void)pay(0, purchase(30, 20), CODE_OK);
+    world.leader.now_ns += 60 * SECOND_NS;
+    model_settle(&world);
+    assert_int_equal(world.model.expiries_count, 2);
+    const struct model_payment *dated = world.model.expiries[0].payment;
+    const struct model_payment *late = world.model.expiries[1].payment;
+    assert_true(dated->legs[0].amount == 70 && dated->effective_at_ns == EXPIRES_NS - 1);
+    assert_true(late->legs[0].amount == 30 && late->effective_at_ns == 0);
+}
+
 static int world_close(void **state)
 {
     (void)state;
@@ -479,6 +542,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_lowered_raise_is_restored_once, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_new_tier_keeps_the_count, world_open, world_close),
         cmocka_unit_test_setup_teardown(credit_ends_on_the_nanosecond, world_open, world_close),
+        cmocka_unit_test_setup_teardown(a_dated_expiry_leaves_out_what_returned, world_open,
+                                        world_close),
         cmocka_unit_test_setup_teardown(a_read_waits_for_an_expiry, world_open, world_close),
         cmocka_unit_test_setup_teardown(every_node_recomputes_the_legs, world_open, world_close),
         cmocka_unit_test(card_histories_agree_with_the_model)};

@@ -226,7 +226,7 @@ static void the_office_agrees_with_its_model(void **state)
     uint32_t reached = 0;
     for (uint32_t run = 0; run < RUNS || reached != (1U << CASES) - 1; run++) {
         assert_true(run < 10 * RUNS);
-        office_open(run % 2 == 0 ? 5 : 3 + run / 2 % 2);
+        office_open(run % 2 == 0 ? 6 : 3 + run / 2 % 2);
         for (uint32_t round = 0; round < ROUNDS; round++) {
             round_run(&random);
             if (test_random(&random) % 50 == 0) {

@@ -45,7 +45,7 @@ static void books_open(void)
     for (int i = 0; i < 3; i++) {
         both_run((struct model_command){.kind = COMMAND_CURRENCY_CREATE, .currency = i});
     }
-    both_run((struct model_command){.kind = COMMAND_LEVEL_RAISE, .level = LEVEL_CARDS});
+    both_run((struct model_command){.kind = COMMAND_LEVEL_RAISE, .level = LEVEL_ADVICE});
     for (int i = 0; i < ACCOUNTS; i++) {
         both_run(model_account_command(&world, i));
     }

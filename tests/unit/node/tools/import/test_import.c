@@ -131,7 +131,7 @@ static void an_import_agrees_with_the_model(void **state)
     (void)snprintf(from, sizeof(from), "%s/history.jsonl", dir);
     (void)snprintf(to, sizeof(to), "%s/backup", dir);
     model_world_open(&world, DRAWS_MAX);
-    world.model.level = 5;
+    world.model.level = 6;
     world.cards_percent = 50;
     history_write(from);
     assert_true(is_varied());
