@@ -57,6 +57,23 @@ uint64_t ledger_uncommitted_pages(const struct ledger *ledger);
 /* As store_room: the capacity left in map_bytes, free pages included. Any thread. */
 uint64_t ledger_room(struct ledger *ledger);
 
+/* A search for stranded credit, which is what a refused expiry leaves in its account. */
+struct stranded_search {
+    uint64_t seq;      /* of the file when the pass began */
+    uint64_t examined; /* accounts */
+    bool done;         /* the pass is complete, and the rest is its result */
+    uint64_t count;
+    struct account account, expires_to; /* with a count: the one that ended last, and its target */
+};
+
+/*
+ * Continues a search, which begins zeroed, over at most `accounts_max` accounts. After a pass that
+ * found nothing, it reads nothing until an expiry is refused. Any thread that may wait for the
+ * disk. The errors of reads.
+ */
+enum status MUST_CHECK ledger_stranded_search(struct ledger *ledger, uint32_t accounts_max,
+                                              struct stranded_search *search);
+
 struct ledger_size {
     uint64_t index_bytes;    /* as store_index_bytes */
     uint64_t records;        /* in the file */

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "cli/console/books.h"
+#include "cli/console/refund_dates.h"
 #include "cli/rpc/ask.h"
 
 #include <stdlib.h>
@@ -114,4 +115,48 @@ enum client_exit batch_dates_check(struct console *console, struct batch_file *f
     return end == CLIENT_DONE && has_local && books_zone_changed(console)
                ? dates_recall(console, file)
                : end;
+}
+
+/* A dry run finds a sale of the same file only there. */
+struct sale {
+    struct uuid id; /* first, for id_compare */
+    int64_t effective_at_ns;
+};
+
+static int id_compare(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct uuid));
+}
+
+void batch_refund_dates_warn(struct console *console, const struct batch_file *file)
+{
+    if (file->refunds_count == 0) {
+        return;
+    }
+    const struct batch_item *items = (const struct batch_item *)(const void *)file->items.data;
+    struct refund_date *refunds = calloc(file->refunds_count, sizeof(*refunds));
+    struct sale *sales = calloc(file->items_count, sizeof(*sales));
+    if (refunds != NULL && sales != NULL) {
+        for (uint32_t i = 0; i < file->items_count; i++) {
+            sales[i] = (struct sale){items[i].id, items[i].effective_at_ns};
+        }
+        qsort(sales, file->items_count, sizeof(*sales), id_compare);
+        uint32_t count = 0;
+        for (const struct batch_item *item = items; item < items + file->items_count; item++) {
+            if (item->is_refund) {
+                const struct sale *sale =
+                    bsearch(&item->original, sales, file->items_count, sizeof(*sales), id_compare);
+                refunds[count++] =
+                    (struct refund_date){.original = item->original,
+                                         .all_captures = item->all_captures,
+                                         .sale_known = sale != NULL && !item->all_captures,
+                                         .refund_ns = item->effective_at_ns,
+                                         .sale_ns = sale != NULL ? sale->effective_at_ns : 0,
+                                         .line = item->line};
+            }
+        }
+        refund_dates_warn(console, refunds, count);
+    }
+    free(sales);
+    free(refunds);
 }

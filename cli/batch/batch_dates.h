@@ -12,4 +12,7 @@
  */
 enum client_exit batch_dates_check(struct console *console, struct batch_file *file);
 
+/* See refund_dates_warn. Call it after the file was sent: its reads count against a user's rate. */
+void batch_refund_dates_warn(struct console *console, const struct batch_file *file);
+
 #endif

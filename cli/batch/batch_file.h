@@ -38,6 +38,8 @@ struct batch_item {
     uint32_t group;          /* index of the first of them */
     size_t offset;           /* of its JSON in batch_file.json */
     size_t size;
+    bool is_refund, all_captures;
+    struct uuid original; /* of a refund */
 };
 
 /* What an amount of JSON lines is in its currency, as an example for people. */
@@ -53,6 +55,7 @@ struct batch_file {
     struct buffer json;
     struct buffer items; /* struct batch_item */
     uint32_t items_count;
+    uint32_t refunds_count;
     struct batch_example example;
     uint64_t gap_lines[BATCH_GAPS]; /* for each field of batch_nulls.c: the first line without it */
 };

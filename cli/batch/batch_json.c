@@ -279,6 +279,9 @@ static enum status line_take(struct batch_parser *parser, const struct value *ro
         notes_read(root, &item);
     }
     (void)time_parse(member_text(root, "effective_at"), &item.effective_at_ns);
+    item.is_refund = uuid_parse(member_text(root, "refund"), &item.original);
+    item.all_captures = member_boolean(root, "all_captures");
+    parser->file->refunds_count += item.is_refund ? 1 : 0;
     const struct text source = value_source(root);
     write_bytes(&parser->file->json, source.data, source.size);
     status = batch_item_end(parser, &item);

@@ -555,6 +555,9 @@ enum client_exit batch_run(struct console *console)
         const enum client_exit summary = run.outcomes == NULL ? end : batch_end(&run);
         end = end != CLIENT_DONE ? end : summary;
     }
+    if (end == CLIENT_DONE || end == CLIENT_REFUSED || end == CLIENT_PENDING) {
+        batch_refund_dates_warn(console, &file);
+    }
     batch_run_deinit(&run);
     batch_file_deinit(&file);
     return end;

@@ -7,6 +7,7 @@
 #include "base/text/amount.h"
 #include "cli/commands/rule_check.h"
 #include "cli/commands/verbs.h"
+#include "cli/console/books.h"
 #include "cli/console/iso4217.h"
 #include "cli/console/point.h"
 #include "gateway/methods/field_json.h"
@@ -316,6 +317,21 @@ static void scale_warn(struct console *console, const struct value *currency)
     }
 }
 
+/* A past time can be intended, to end credit at once. */
+static void expiry_warn(struct console *console, const struct value *account)
+{
+    int64_t expires_ns = 0;
+    int64_t now_ns = 0;
+    if (time_parse(member_text(account, "expires_at"), &expires_ns) &&
+        time_parse(member_text(account, "time"), &now_ns) && expires_ns <= now_ns) {
+        char now[ZONE_TIME_BYTES];
+        (void)console_fail(console,
+                           "warning: --expires is in the past (ledger time is %s), so the account "
+                           "has expired for good. New credit needs another account",
+                           books_time_text(console, member_text(account, "time"), now));
+    }
+}
+
 enum client_exit command_run(struct console *console)
 {
     uint32_t kind = 0;
@@ -342,6 +358,9 @@ enum client_exit command_run(struct console *console)
     }
     if (end == CLIENT_DONE && kind == COMMAND_CURRENCY_CREATE) {
         scale_warn(console, reply.result);
+    }
+    if (end == CLIENT_DONE && args_has(&console->args, "--expires")) {
+        expiry_warn(console, reply.result);
     }
     if (end != CLIENT_DONE || console_json(console, &reply)) {
         return end;

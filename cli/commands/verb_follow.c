@@ -10,6 +10,7 @@
 #include "cli/commands/verbs.h"
 #include "cli/console/list.h"
 #include "cli/console/point.h"
+#include "cli/console/refund_dates.h"
 #include "cli/rpc/identifier.h"
 #include "ledger/model/level.h"
 
@@ -21,6 +22,7 @@ struct follow {
     bool has_money; /* else all that is left */
     struct money money;
     uint64_t hold_seconds; /* of a raise; 0: the end stays */
+    bool may_be_dated;     /* the original, or one of its captures */
 };
 
 /* The field of payment.create that names the original. */
@@ -107,6 +109,8 @@ static enum client_exit original_look(struct console *console, struct follow *fo
     if (!uuid_parse(member_text(reply.result, "id"), &follow->original)) {
         return console_fail(console, "the node's response has no id");
     }
+    follow->may_be_dated =
+        member(reply.result, "effective_at") != NULL || payment_captured(reply.result);
     const bool captured = strcmp(kind_of(console), "refund") == 0 &&
                           !args_has(&console->args, "--all-captures") &&
                           payment_captured(reply.result);
@@ -221,6 +225,16 @@ static const char *done_text(const char *verb, bool only_extends)
                                           : "released";
 }
 
+static void date_warn(struct console *console, const struct follow *follow)
+{
+    const char *date = args_value(&console->args, "--effective-at", 0);
+    struct refund_date refund = {.original = follow->original,
+                                 .all_captures = args_has(&console->args, "--all-captures")};
+    if (date != NULL ? time_parse(text_of(date), &refund.refund_ns) : follow->may_be_dated) {
+        refund_dates_warn(console, &refund, 1);
+    }
+}
+
 enum client_exit follow_run(struct console *console)
 {
     struct follow follow = {.has_money = false};
@@ -231,6 +245,9 @@ enum client_exit follow_run(struct console *console)
     }
     if (end != CLIENT_DONE) {
         return end;
+    }
+    if (strcmp(kind_of(console), "refund") == 0) {
+        date_warn(console, &follow);
     }
     if (args_has(&console->args, "--dry-run")) {
         return dry_run_payment(console);

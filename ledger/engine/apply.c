@@ -81,6 +81,9 @@ void records_add(struct ledger *ledger, const struct command *command,
     if (view->count[TABLE_USERS] > 0) {
         user_events_put(&ledger->store_view, command, decision);
     }
+    if (decision->code != CODE_OK && command_is_expiry(command)) {
+        atomic_store(&ledger->refused_expiry_seq, decision->seq);
+    }
     const bool one_leg = decision->sides_count == 2;
     tail_add(ledger->tail,
              (struct text){.data = (const char *)view->record.data, .size = view->record.size},

@@ -75,7 +75,8 @@ struct ledger {
     struct position position;
     int64_t applying_ns; /* log time of the entry whose answers are being made */
     struct position written;
-    _Atomic uint64_t access; /* for other threads (login.c) */
+    _Atomic uint64_t access;             /* for other threads (login.c) */
+    _Atomic uint64_t refused_expiry_seq; /* the newest since the ledger was opened */
     uint64_t uncommitted_bytes;
     struct entry_ids ids;
     /* The newest void record that an entry in flight may not know of; 0: none. */

@@ -13,18 +13,25 @@
 #include "node/datadir/fault.h"
 
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
 static const char *const PART = "scrub";
 
-enum { MS_PER_S = 1000 };
+enum {
+    MS_PER_S = 1000,
+    STRANDED_PERIOD_MS = 1000,
+    STRANDED_ACCOUNTS_MAX =
+        32768 /* read in each period, so that the search takes little of a core */
+};
 
 struct scrubber {
     pthread_t thread;
     pthread_mutex_t lock;
     pthread_cond_t wake;
-    bool stopping; /* under the lock */
+    bool stopping;                   /* under the lock */
+    struct stranded_search stranded; /* the last complete pass; written under the lock */
     struct scrubber_options options;
     /* The rest belongs to the thread. */
     struct scrub *scrub;
@@ -35,6 +42,7 @@ struct scrubber {
     uint64_t window_ms, window_load; /* when the present second began, and the load until then */
     bool was_quiet;                  /* in the second before it */
     struct size_watch size;
+    struct stranded_search search;
 };
 
 /* True where the thread is to end. */
@@ -194,6 +202,54 @@ static uint64_t piece(struct scrubber *scrubber)
                 : took_ms / SCRUB_QUIET_PAUSE_DIVISOR;
 }
 
+/* ---- refused expiries ---------------------------------------------------------------------- */
+
+static const char *stranded_cause(const struct stranded_search *found)
+{
+    return found->expires_to.state == ACCOUNT_CLOSED ? "is closed" : "was closed or full";
+}
+
+static void stranded_look(struct scrubber *scrubber)
+{
+    struct stranded_search *search = &scrubber->search;
+    fault_suspect(true);
+    const enum status status =
+        ledger_stranded_search(scrubber->options.ledger, STRANDED_ACCOUNTS_MAX, search);
+    fault_suspect(false);
+    stop_unless_ok(scrubber, status);
+    if (!search->done) {
+        return;
+    }
+    if (search->count > scrubber->stranded.count ||
+        (search->count > 0 && search->account.number != scrubber->stranded.account.number)) {
+        log_warn("ledger",
+                 "the expiry of %s was refused, because %s %s: an administrator must move the "
+                 "credit with payledger pay --force. Accounts with such credit: %llu",
+                 search->account.id, search->expires_to.id, stranded_cause(search),
+                 (unsigned long long)search->count);
+    }
+    pthread_mutex_lock(&scrubber->lock);
+    scrubber->stranded = *search;
+    pthread_mutex_unlock(&scrubber->lock);
+}
+
+void scrubber_stranded_text(struct scrubber *scrubber, char *text, size_t size)
+{
+    text[0] = '\0';
+    if (scrubber == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&scrubber->lock);
+    const struct stranded_search *found = &scrubber->stranded;
+    if (found->count > 0) {
+        (void)snprintf(text, size,
+                       "expiry of %s refused (%llu in all): its expires_to %s; empty it with "
+                       "pay --force",
+                       found->account.id, (unsigned long long)found->count, stranded_cause(found));
+    }
+    pthread_mutex_unlock(&scrubber->lock);
+}
+
 /* ---- the thread ---------------------------------------------------------------------------- */
 
 static void gauges_set(struct scrubber *scrubber)
@@ -217,6 +273,7 @@ static void *scrubber_run(void *argument)
     scrubber->window_ms = now_ms();
     uint64_t piece_at_ms = 0;
     uint64_t gauges_at_ms = 0;
+    uint64_t stranded_at_ms = 0;
     for (uint64_t pause_ms = SCRUB_PIECE_PAUSE_MS; !rest(scrubber, pause_ms);) {
         if (now_ms() >= piece_at_ms) {
             pause_ms = piece(scrubber);
@@ -226,7 +283,12 @@ static void *scrubber_run(void *argument)
             gauges_set(scrubber);
             gauges_at_ms = now_ms() + SIZE_PERIOD_MS;
         }
-        const uint64_t wake_ms = piece_at_ms < gauges_at_ms ? piece_at_ms : gauges_at_ms;
+        if (now_ms() >= stranded_at_ms) {
+            stranded_look(scrubber);
+            stranded_at_ms = now_ms() + STRANDED_PERIOD_MS;
+        }
+        uint64_t wake_ms = piece_at_ms < gauges_at_ms ? piece_at_ms : gauges_at_ms;
+        wake_ms = stranded_at_ms < wake_ms ? stranded_at_ms : wake_ms;
         const uint64_t asleep_ms = now_ms();
         pause_ms = wake_ms > asleep_ms ? wake_ms - asleep_ms : 0;
     }

@@ -1,6 +1,7 @@
 /*
  * The thread that scrubs the ledger for ever, at a pace that suits the node's load
- * (ledger/scrub/scrub.h). It also measures the ledger's size (size_watch.h).
+ * (ledger/scrub/scrub.h). It also measures the ledger's size (size_watch.h), and looks for refused
+ * expiries.
  */
 #ifndef NODE_SCRUBBER_H
 #define NODE_SCRUBBER_H
@@ -29,5 +30,8 @@ enum status MUST_CHECK scrubber_open(struct scrubber **scrubber,
                                      const struct scrubber_options *options);
 /* Waits for the piece under way, and saves the pass. NULL is fine. */
 void scrubber_close(struct scrubber *scrubber);
+
+/* Describes the credit that refused expiries have left, or gives "". Any thread. NULL is fine. */
+void scrubber_stranded_text(struct scrubber *scrubber, char *text, size_t size);
 
 #endif

@@ -294,11 +294,12 @@ static bool payments_accepted(struct node *node, uint64_t now_ns)
 static void problems_refresh(struct node *node, uint64_t now_ns, struct cluster_status *status)
 {
     const struct position position = ledger_thread_position(node->ledger_thread);
-    const struct problems_now now = {.voters = node_voters(node),
-                                     .now_ns = now_ns,
-                                     .wall_ns = clock_wall_ns(node->clock),
-                                     .disk_reserve_bytes = node->config->disk_reserve_bytes,
-                                     .has_users = position.users_count > 0};
+    struct problems_now now = {.voters = node_voters(node),
+                               .now_ns = now_ns,
+                               .wall_ns = clock_wall_ns(node->clock),
+                               .disk_reserve_bytes = node->config->disk_reserve_bytes,
+                               .has_users = position.users_count > 0};
+    scrubber_stranded_text(node->scrubber, now.stranded, sizeof(now.stranded));
     status->closed = position.closed;
     status->payments_accepted = payments_accepted(node, now_ns);
     problems_look(&node->gossip->problems, &now, status);

@@ -221,6 +221,13 @@ static int64_t not_closed(const struct seen *seen, const struct cluster_node *no
     return seen->now->has_users && !seen->status->closed ? 1 : 0;
 }
 
+static int64_t expiry_refused(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)node;
+    append(text, PROBLEM_TEXT_BYTES, "%s", seen->now->stranded);
+    return text[0] != '\0' ? 1 : 0;
+}
+
 static int64_t client_limited(const struct seen *seen, const struct cluster_node *node, char *text)
 {
     (void)seen;
@@ -314,6 +321,7 @@ static int64_t backup_same_disk(const struct seen *seen, const struct cluster_no
 #define HELP_VERIFY   "docs/operations/backup.md#verify-a-backup"
 #define HELP_BACKUP   "docs/operations/backup.md#back-up"
 #define HELP_CONFIG   "docs/operations/deploy.md#change-the-configuration"
+#define HELP_EXPIRY   "docs/operations/troubleshooting.md#refused-expiries"
 #define HELP_RENEW    "docs/operations/certificates.md#renew-certificates"
 
 enum about { ABOUT_CLUSTER, ABOUT_HEARD, ABOUT_ANY }; /* nodes that are heard, or any */
@@ -355,6 +363,7 @@ static const struct problem_row {
     {"config_invalid", HELP_CONFIG, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, config_invalid},
     {"config_pending", HELP_CONFIG, ABOUT_HEARD, CONFIG_PENDING_BEGIN_MS, 1, NEVER, config_unused},
     {"admin_line", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1, NEVER, admin_line},
+    {"expiry_refused", HELP_EXPIRY, ABOUT_CLUSTER, 0, 1, NEVER, expiry_refused},
 };
 
 /* ---- beginning and ending ------------------------------------------------------------------ */

@@ -10,7 +10,7 @@
 #include "node/policy/recent_errors.h"
 
 enum {
-    PROBLEM_KINDS = 27, /* rows of the table in problems.c */
+    PROBLEM_KINDS = 28, /* rows of the table in problems.c */
     PROBLEM_PERIOD_MS = 1000,
     LOSS_TEXT_BYTES = 224,
     MAP_LOW_PERCENT = 80,
@@ -61,6 +61,7 @@ struct problems_now {
     int64_t wall_ns;
     uint64_t disk_reserve_bytes;
     bool has_users;
+    char stranded[PROBLEM_TEXT_BYTES]; /* the credit that refused expiries have left; "": none */
 };
 
 /*

@@ -118,6 +118,7 @@ WITHOUT_TEST = {
     "cli/commands/verb_trial.c": "tests/cluster/test_books.py",
     "cli/console/time_basis.c": "tests/cluster/test_books.py",
     "cli/batch/batch_nulls.c": "tests/cluster/test_cli_slips.py",
+    "cli/console/refund_dates.c": "tests/cluster/test_credit_warnings.py",
     "cli/console/books.c": "tests/cluster/test_books.py",
     "cli/commands/verb_period.c": "tests/cluster/test_periods.py",
     "ledger/api/sum.c": "tests/cluster/test_sums.py",

@@ -491,7 +491,7 @@ static void the_documents_have_each_of_them(void **state)
         codes++;
         at += 6;
     }
-    assert_int_equal(codes, 4 + (PROBLEM_KINDS - 4) * 3);
+    assert_int_equal(codes, 5 + (PROBLEM_KINDS - 5) * 3);
     buffer_deinit(&out);
     status.payments_accepted = false;
     status.nodes[1].clock_offset_ns = -(int64_t)SECOND;
