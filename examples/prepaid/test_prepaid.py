@@ -1,12 +1,13 @@
 """Each test gets its own empty ledger. Run them with `python3 -m unittest` in this directory."""
 import unittest
-from datetime import datetime, timezone
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timedelta, timezone
 from uuid import uuid4
 
 from alerts import low_balances
 from payledger import Client, Refused, new_key
 from payledger.testing import start_ledger
-from prepaid import PROMOTIONS, UNUSED, USAGE, Prepaid, set_up
+from prepaid import PROMOTIONS, TEAM_RATE, UNUSED, USAGE, Prepaid, set_up
 
 
 def day(month, number):
@@ -29,6 +30,11 @@ class PrepaidTest(unittest.TestCase):
 
     def connect(self, key):
         return self.enterContext(Client.with_key(key, self.ledger.url))
+
+    def team(self, customer, name):
+        key, fingerprint = new_key()
+        self.service.add_team(customer, name, fingerprint, 5000)
+        return self.connect(key)
 
     def serve(self, request, estimate, cost, team=None):
         self.service.reserve("acme", request, estimate, team)
@@ -76,9 +82,7 @@ class PrepaidTest(unittest.TestCase):
         self.refused("insufficient_funds", "r3", 1)
 
     def test_a_team_budget_counts_the_real_cost_and_keeps_its_count(self):
-        key, fingerprint = new_key()
-        self.service.add_team("acme", "search", fingerprint, 5000)
-        team = self.connect(key)
+        team = self.team("acme", "search")
         self.serve("r1", 4000, 1000, team)
         self.serve("r2", 1000, 3000, team)
         self.refused("limit_exceeded", "r3", 1001, team)
@@ -107,5 +111,89 @@ class PrepaidTest(unittest.TestCase):
         self.service.renew_plan("acme", 2100, 2, 2000)
         self.serve("r3", 100, 100)
         self.serve("r4", 900, 900)
-        events = self.client.event.list(accounts=["customer:*"])
-        self.assertEqual(list(low_balances(events, 5000)), [("acme", 4000), ("acme", 4900)])
+        for accounts in (["customer:*", "credit:*"], ["customer:*"]):
+            events = self.client.event.list(accounts=accounts)
+            self.assertEqual(list(low_balances(events, 5000)), [("acme", 4000), ("acme", 4900)])
+
+    def test_a_debt_stops_requests_and_only_a_purchase_repays_it(self):
+        team = self.team("acme", "search")
+        self.serve("r1", 100, 11500)
+        self.service.sell_pack("acme", "ch_3", 500, day(7, 1))
+        self.service.promote("acme", "sorry", 9000, day(3, 1))
+        self.assertEqual(self.service.balance("acme"), (9000, -4500))
+        for client in (None, team):
+            self.refused("insufficient_funds", "r2", 1, client)
+        self.service.top_up("acme", "ch_4", 4500)
+        self.service.reserve("acme", "r2", 1)
+        self.service.sell_pack("acme", "ch_5", 700, day(9, 1))
+        self.service.settle("r2", 9200)
+        self.assertEqual(self.service.balance("acme"), (500, 0))
+
+    def test_names_are_any_text_and_a_customer_cannot_open_its_credit(self):
+        for name in (str(uuid4()), "acme:plan", "*", "", "Müller & Söhne", "cs_live_" + "a" * 250):
+            self.service.add_customer(name)
+            self.service.sell_pack(name, name, 300, day(7, 1))
+            self.service.promote(name, name, 200, day(7, 1))
+            self.service.reserve(name, (name, "r1"), 10, self.team(name, name))
+            self.service.settle((name, "r1"), 50)
+            self.service.refund((name, "r1"), "outage", 5)
+            self.assertEqual(self.service.balance(name), (455, 0))
+        self.service.reserve("*", "r1", 1)
+        self.refused("idempotency_mismatch", "r1", 1)
+        key, fingerprint = new_key()
+        self.admin.user.create(id="customer:acme", role="pay", fingerprint=fingerprint)
+        taken = next(iter(self.client.account.list(main="customer:acme")))["id"]
+        with self.assertRaisesRegex(Refused, "not_allowed"):
+            self.connect(key).account.open(id=taken.replace("2100", "2101"), currency="USD")
+
+    def test_grants_do_not_use_up_the_accounts_nor_a_team_its_rate(self):
+        self.team("acme", "search")
+        self.assertEqual([one["rate"] for one in self.admin.user.list()], [0, TEAM_RATE])
+        for number in range(64):
+            self.service.promote("acme", f"p{number}", 1, day(2, 1) + timedelta(days=number))
+            self.service.sell_pack("acme", f"p{number}", 1, day(2, 1) + timedelta(days=number))
+        self.assertEqual(self.service.balance("acme"), (5500 + 128, 1000))
+
+    def test_a_refused_or_interrupted_call_succeeds_days_later(self):
+        self.service.reserve("acme", "r1", 100)
+        self.service.reserve("acme", "free", 0)
+        self.admin.mandate.update(id="receipts", max=6000)
+        calls = [lambda: self.service.sell_pack("acme", "ch_3", 100, day(1, 20)),
+                 lambda: self.service.top_up("acme", "ch_4", 10)]
+        for call in calls:
+            self.assertRaisesRegex(Refused, "limit_exceeded", call)
+        self.admin.cluster.clock(advance_to=day(2, 3))
+        for call in 2 * calls:
+            call()
+        self.service.sell_pack("acme", "ch_1", 3000, day(8, 3))
+        self.service.settle("free", 0)
+        self.serve("r1", 100, 30)
+        self.refused("hold_ended", "r1", 100)
+        self.assertRaisesRegex(Refused, "idempotency_mismatch", self.service.settle, "r1", 31)
+        self.assertEqual(self.service.balance("acme"), (3070, 1010))
+
+    def test_late_usage_is_dated_back_unless_its_month_is_closed(self):
+        for request in ("r1", "r2"):
+            self.service.reserve("acme", request, 100)
+        self.admin.cluster.clock(advance_to=day(2, 2))
+        self.service.settle("r1", 70, used_at=day(1, 2))
+        self.admin.period.set(closed_before=day(2, 1))
+        for request in ("r1", "r2", "r2"):
+            self.service.settle(request, 70, used_at=day(1, 2))
+        self.assertEqual(self.admin.account.get(id=USAGE, effective_before=day(2, 1))["posted"], 70)
+        self.assertEqual(self.service.balance("acme"), (2860, 1000))
+
+    def test_workers_that_race_book_everything_once(self):
+        def at_once(call, *arguments):
+            for future in [workers.submit(call, *arguments) for _ in range(4)]:
+                future.result()
+        workers = self.enterContext(ThreadPoolExecutor(4))
+        at_once(self.service.reserve, "acme", "r1", 100)
+        at_once(self.service.settle, "r1", 6600)
+        at_once(self.service.sell_pack, "acme", "ch_3", 5000, day(9, 1))
+        self.assertEqual(self.service.balance("acme"), (4900, 0))
+        at_once(self.service.charge_back, "acme", "ch_1", 3000)
+        self.assertEqual(self.service.balance("acme"), (1900, 0))
+        at_once(self.service.charge_back, "acme", "ch_3", 5000)
+        at_once(self.service.refund, "r1", "t1", 1200)
+        self.assertEqual(self.service.balance("acme"), (0, -1900))

@@ -14,14 +14,14 @@ from client import payment
 from cluster import inherited
 from command_line import pay_tool, town
 from example_programs import addresses, example
-from harness import TREE, case
+from harness import SEED, TREE, case
 
 
-async def passes_its_tests(run, folder):
+async def passes_its_tests(run, folder, *modules, **env):
     done = await asyncio.to_thread(
-        subprocess.run, [sys.executable, "-m", "unittest"], capture_output=True, text=True,
-        cwd=os.path.join(TREE, "examples", folder), check=False,
-        env={"PYTHONPATH": f"{TREE}/sdk/python", **inherited(),
+        subprocess.run, [sys.executable, "-m", "unittest", *modules], capture_output=True,
+        text=True, cwd=os.path.join(TREE, "examples", folder), check=False,
+        env={"PYTHONPATH": f"{TREE}/sdk/python", **inherited(), **env,
              "PAYLEDGERD": os.path.abspath(run.binary("payledgerd"))})
     assert done.returncode == 0 and "Ran 0 " not in done.stderr, done.stderr
 
@@ -38,7 +38,13 @@ async def the_recipes_pass_their_tests(run):
 
 @case(60)
 async def the_prepaid_service_passes_its_tests(run):
-    await passes_its_tests(run, "prepaid")
+    await passes_its_tests(run, "prepaid", "test_prepaid")
+
+
+@case(300)
+async def a_prepaid_year_agrees_with_its_model(run):
+    await passes_its_tests(run, "prepaid", "test_year", PAYLEDGER_SEED=SEED,
+                           PREPAID_STEPS=str(run.rounds(24, 200)))
 
 
 async def feed_while_the_leader_dies(cluster, command, env, lines):
