@@ -496,6 +496,26 @@ static void a_dated_expiry_leaves_out_what_returned(void **state)
     assert_true(late->legs[0].amount == 30 && late->effective_at_ns == 0);
 }
 
+static void updates_keep_to_the_terms_of_creation(void **state)
+{
+    (void)state;
+    struct model_command mandate = {
+        .kind = COMMAND_MANDATE_CREATE,
+        .sender = WALLET,
+        .sender_key = 1,
+        .grant = {.holder = AGENT - 1, .debit = MAIN, .credit = MODEL_NONE, .max = 5}};
+    model_submit(&world, REQUEST_SINGLE, &mandate, 1);
+    run((struct model_command){.kind = COMMAND_USER_UPDATE,
+                               .change = {.has_accounts = true, .accounts = 1U << SHOP}});
+    mandate.kind = COMMAND_MANDATE_UPDATE;
+    mandate.grant = (struct model_grant){.has_max = true, .max = 6};
+    model_submit(&world, REQUEST_SINGLE, &mandate, 1);
+    run((struct model_command){
+        .kind = COMMAND_ACCOUNT_UPDATE, .account = CREDIT, .has_overdraft = true, .limit = 1});
+    assert_int_equal(world.done[COMMAND_MANDATE_CREATE], 1);
+    assert_int_equal(world.done[COMMAND_MANDATE_UPDATE] + world.done[COMMAND_ACCOUNT_UPDATE], 0);
+}
+
 static int world_close(void **state)
 {
     (void)state;
@@ -543,6 +563,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_new_tier_keeps_the_count, world_open, world_close),
         cmocka_unit_test_setup_teardown(credit_ends_on_the_nanosecond, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_dated_expiry_leaves_out_what_returned, world_open,
+                                        world_close),
+        cmocka_unit_test_setup_teardown(updates_keep_to_the_terms_of_creation, world_open,
                                         world_close),
         cmocka_unit_test_setup_teardown(a_read_waits_for_an_expiry, world_open, world_close),
         cmocka_unit_test_setup_teardown(every_node_recomputes_the_legs, world_open, world_close),
