@@ -23,7 +23,7 @@ void item_identify(struct item *item, const struct command *command)
         item->id = command->payment.id;
         item->short_form = command->payment.short_form;
         item->plain = payment_is_plain(&command->payment) && !command->payment.up_to &&
-                      !command->payment.use_expiring;
+                      !command->payment.force && !command->payment.use_expiring;
         return;
     }
     item->subject = command_text(command, (enum field)command_row(command->kind)->fields[0].number);

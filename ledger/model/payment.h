@@ -323,7 +323,7 @@ static inline enum field payment_kind_field(const struct payment *payment)
  * the payment, which is how the client learns decided amounts. */
 static inline enum payment_status payment_first_status(const struct payment *payment)
 {
-    return payment_is_plain(payment) && (payment->up_to || payment->use_expiring)
+    return payment_is_plain(payment) && (payment->up_to || payment->use_expiring || payment->force)
                ? PAYMENT_POSTED
                : payment_kinds[payment->kind].status;
 }

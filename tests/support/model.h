@@ -208,7 +208,7 @@ struct model_posted {
     int64_t ends_ns;        /* of a hold; else 0 */
     int64_t made_ns;
     int64_t ends_before_ns; /* of a raise: when its hold was to end before it */
-    bool keep, swept, use_expiring, is_late, is_expiry;
+    bool keep, swept, forced, use_expiring, is_late, is_expiry;
     uint64_t expired_seq; /* where it ended by itself; 0: it did not */
     int64_t expired_ns;   /* log time there */
 };

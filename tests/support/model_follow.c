@@ -163,8 +163,8 @@ static bool was_captured_in_time(const struct model *model, const struct model_p
 static enum payment_status status_of(const struct model *model, const struct model_posted *posted)
 {
     if (posted->ends_ns == 0) {
-        const bool is_plain =
-            posted->follows == FIELD_NONE && !posted->swept && !posted->use_expiring;
+        const bool is_plain = posted->follows == FIELD_NONE && !posted->swept &&
+                              !posted->use_expiring && !posted->forced;
         return posted->follows == FIELD_RELEASE ? PAYMENT_RELEASED
                : posted->follows == FIELD_RAISE ? PAYMENT_RAISED
                : posted->follows == FIELD_LOWER ? PAYMENT_LOWERED
@@ -219,6 +219,7 @@ void model_list_add(struct model *model, const struct model_payment *payment, in
                                     .is_late = payment->is_late,
                                     .is_expiry = payment->is_expiry,
                                     .swept = model_is_sweep(payment),
+                                    .forced = payment->force,
                                     .legs_count = payment->legs_count,
                                     .legs = calloc(payment->legs_count, sizeof(struct model_leg))};
     assert_non_null(posted->legs);
