@@ -25,7 +25,9 @@ TYPES = re.compile("(?i)(?:(?P<A>assets?)|(?P<L>debts?|liability|liabilities)|(?
 def posted(client: Client, start: int, end: int, options: Namespace) -> Iterator[PaymentEvent]:
     for event in client.event.list(types=["payment.posted"], from_=start, to=end):
         assert event["type"] == "payment.posted"
-        if options.original_reference and "original" in event:  # an event does not have it
+        if not options.original_reference:
+            event.pop("original_reference", None)
+        elif "original" in event and "original_reference" not in event:  # older nodes omit it
             event["original_reference"] = client.payment.get(id=event["id"]).get(
                 "original_reference", "")
         yield event
@@ -142,6 +144,8 @@ def write_hledger(client: Client, start: int, end: int, options: Namespace) -> N
         reference = payment.get("reference", payment.get("original_reference", ""))
         description = "expired credit" if payment.get("kind") == "expiry" else \
             masked(reference).translate(DESCRIPTION)
+        if (kind := payment.get("kind")) not in (None, "capture", "refund", "expiry"):
+            description = f"{kind} {description}"
         day = local(payment["time"], zone)[:10]
         if options.effective and "effective_at" in payment:
             day += "=" + local(payment["effective_at"], zone)[:10]

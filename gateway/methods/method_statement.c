@@ -15,8 +15,13 @@ enum {
     SPAN_AT,
     SPAN_LIMIT,
     SPAN_CURSOR,
+    SPAN_ORDER,
+    SPAN_WITH_METADATA,
+    SPAN_WITH_EXPIRING,
     SPAN_MIN_SEQ
 };
+
+static const char *const orders[] = {"oldest", "newest", NULL};
 
 static const struct field_spec specs[] = {
     {"id", TYPE_ACCOUNT_ID, true, "id of the account"},
@@ -27,6 +32,10 @@ static const struct field_spec specs[] = {
     {"at", TYPE_POINT, false, "with effective_before: as known at this point; default: now"},
     {"limit", TYPE_LIMIT, false, "lines per page; default 100"},
     {"cursor", TYPE_CURSOR, false, "cursor from the previous page; null: first page"},
+    {"order", TYPE_CHOICE, false, "sort order; default oldest first", .choices = orders},
+    {"with_metadata", TYPE_BOOLEAN, false, "add the metadata of each payment and of its original"},
+    {"with_expiring", TYPE_BOOLEAN, false,
+     "add the expiring credit that was spent, refunded or expired"},
     FIELDS_READ_MODE,
     FIELD_FINAL_SPEC,
 };
@@ -111,6 +120,7 @@ static enum code parse(const struct value *params, struct call *call, bool *imme
     struct fields fields = fields_read(params, specs, ARRAY_COUNT(specs), PARENT_NONE, failure);
     struct text id = TEXT("");
     int64_t limit = LIST_ITEMS_DEFAULT;
+    uint32_t order = 0;
     call_set_query(call, QUERY_STATEMENT);
     fields_account_id(&fields, SPAN_ID, &id);
     fields_point(&fields, SPAN_FROM, &call->query.from);
@@ -121,6 +131,10 @@ static enum code parse(const struct value *params, struct call *call, bool *imme
         effective_parse(&fields, &call->query);
     }
     fields_integer(&fields, SPAN_LIMIT, 1, LIST_ITEMS_MAX, &limit);
+    fields_choice(&fields, SPAN_ORDER, &order);
+    call->query.newest_first = order == 1;
+    fields_boolean(&fields, SPAN_WITH_METADATA, &call->query.with_metadata);
+    fields_boolean(&fields, SPAN_WITH_EXPIRING, &call->query.with_expiring);
     fields_read_mode(&fields, SPAN_MIN_SEQ, call);
     fields_final(&fields, call);
     fields_span_cursor(&fields, SPAN_CURSOR, call);
@@ -143,8 +157,7 @@ static const struct field_spec results[] = {
 const struct method method_account_statement = {
     .name = "account.statement",
     .right = RIGHT_USER,
-    .summary =
-        "Returns an account's payments in a period, oldest first, with the balance after each",
+    .summary = "Returns an account's payments in a period, with the balance after each",
     .parse = parse,
     .params = specs,
     .params_count = ARRAY_COUNT(specs),

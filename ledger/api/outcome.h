@@ -149,7 +149,7 @@ struct payment_shown {
     u128 lowered[LEGS_MAX];
     u128 excess[LEGS_MAX];
     u128 refunded[LEGS_MAX];        /* only of a hold: with all_captures, and from its captures */
-    struct text original_reference; /* of what it follows, posted only; empty: none, or an event */
+    struct text original_reference; /* of what it follows, posted only; empty: none */
     struct sender_shown by;
     struct wait_shown wait; /* where its status says that it waited */
 };

@@ -28,6 +28,11 @@ struct statement_head {
     i128 opening, closing; /* balances of the whole span */
 };
 
+struct metadata_shown {
+    struct text json; /* empty: none, erased, or not requested */
+    bool erased;
+};
+
 /* What a payment did to the account. */
 struct line_shown {
     uint64_t seq;
@@ -39,10 +44,13 @@ struct line_shown {
     struct text original_reference; /* as read_original_reference() has it; empty: none */
     struct text reference;          /* empty: none */
     struct text counterpart; /* the only other account of its legs here; empty: there are several */
-    u128 debits, credits;    /* not both 0 */
-    i128 posted;             /* after it */
-    bool effective;          /* it is a line of a statement by effective time */
+    u128 debits, credits;
+    i128 posted;    /* after it */
+    bool effective; /* it is a line of a statement by effective time */
     int64_t effective_ns;
+    bool with_expiring;
+    u128 expiring_debits, expiring_credits; /* of the account's expiring accounts */
+    struct metadata_shown metadata, original_metadata;
 };
 
 #endif

@@ -62,6 +62,7 @@ struct query {
     bool of_main;        /* ACCOUNT_LIST: the expiring accounts of `account` */
     bool pending;        /* HOLD_LIST: no holds, but payments that wait for approval */
     bool oldest_first;   /* PAYMENT_LIST, EVENT_LIST */
+    bool newest_first, with_metadata, with_expiring; /* STATEMENT */
     /* PAYMENT_LIST, STATEMENT, EVENT_LIST: what came after it; now: from the beginning */
     struct point from;
     struct point to;       /* the same: up to there. ACCOUNT_GET, ACCOUNT_LIST: as it was then */

@@ -65,7 +65,7 @@ bool date_key_read(struct text bytes, struct date_key *key)
 
 /* ---- writes -------------------------------------------------------------------------------- */
 
-static bool record_posts(const struct payment *payment, const struct decision *decision)
+bool record_posts(const struct payment *payment, const struct decision *decision)
 {
     const enum payment_status wait = decision->wait.status;
     return decision->code == CODE_OK &&
@@ -160,6 +160,12 @@ static enum status row_previous(struct store_txn *txn, struct date_key *key, str
     const enum status status =
         store_previous(txn, TABLE_ACCOUNT_DATES, date_key_write(key, bytes), &row);
     return status == STATUS_OK ? row_read(txn, &row, key, sum) : status;
+}
+
+enum status dates_previous(struct store_txn *txn, struct date_key *key)
+{
+    struct u192 ignored;
+    return row_previous(txn, key, &ignored);
 }
 
 enum status dates_next(struct store_txn *txn, struct date_key *key)

@@ -57,6 +57,9 @@ static inline bool command_is_dated(const struct command *command)
     return command->kind == COMMAND_PAYMENT && command->payment.has_effective_at;
 }
 
+/* Did this record of the payment move its money? */
+bool record_posts(const struct payment *payment, const struct decision *decision);
+
 /* Lists the rows of a payment's record and returns their number. */
 uint32_t dates_changes(const struct payment *payment, const struct decision *decision,
                        struct date_change changes[DATE_ROWS_MAX]);
@@ -69,6 +72,8 @@ enum status MUST_CHECK dates_sum(struct store_txn *txn, const struct date_key *k
                                  struct u192 *sum);
 /* Moves the key to the next row of its account and tier. STATUS_NOT_FOUND if there is none. */
 enum status MUST_CHECK dates_next(struct store_txn *txn, struct date_key *key);
+/* The same for the previous row. */
+enum status MUST_CHECK dates_previous(struct store_txn *txn, struct date_key *key);
 /* The sum of all slots before `slot`, as of `seq`. Adds the number of seeks to *seeks. */
 enum status MUST_CHECK dates_before(struct store_txn *txn, uint64_t account, uint32_t slot,
                                     uint64_t seq, struct u192 *sum, uint32_t *seeks);

@@ -89,7 +89,10 @@ void records_add(struct ledger *ledger, const struct command *command,
              (struct text){.data = (const char *)view->record.data, .size = view->record.size},
              one_leg ? decision->sides[0].account : 0, one_leg ? decision->sides[1].account : 0);
     ledger->position.seq = decision->seq;
-    ledger->position.payments_count += counts_as_payment(decision) ? 1 : 0;
+    if (counts_as_payment(decision)) {
+        ledger->position.payments_count++;
+        tail_add_id(ledger->tail, &command->payment.id, decision->seq);
+    }
 }
 
 /* Readers of the tail need the names of accounts that the file does not have yet. */

@@ -425,7 +425,6 @@ static enum status taken_fill(struct store_txn *txn, uint64_t seq, struct paymen
 enum status read_original_reference(struct store_txn *txn, const struct payment *payment,
                                     struct text *reference)
 {
-    enum { ORIGINALS_MAX = 2 }; /* a refund's is a capture, whose is a hold */
     bool follows = payment_follows(payment);
     struct uuid id = payment->original;
     *reference = TEXT("");

@@ -38,6 +38,8 @@ enum status MUST_CHECK read_outcome(struct store_txn *txn, uint64_t seq, bool sh
 enum status MUST_CHECK read_payment(struct store_txn *txn, uint64_t seq,
                                     struct payment_shown *view);
 
+enum { ORIGINALS_MAX = 2 }; /* a refund can name a capture, which names a hold */
+
 /*
  * What the world outside calls the matter that a posted payment goes on with: the reference of its
  * original; of a capture that is refunded, the hold's. Empty: there is none. Texts as above.

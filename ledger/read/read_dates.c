@@ -133,22 +133,21 @@ static enum status place_examine(struct run *run, struct merge *merge, struct da
         return STATUS_OK;
     }
     status = past_visit(run->txn, account->number, place.seq, &visit);
-    const uint64_t previous_seq = visit.previous_seq;
-    visit.posted = 0;
-    if (status == STATUS_OK && previous_seq != 0) {
-        status = past_visit(run->txn, account->number, previous_seq, &visit);
-    }
+    status = status == STATUS_OK ? run_visit_back(run, account->number, &visit) : status;
     if (status == STATUS_OK) {
         status = run_line_fill(run, account, &record, &command.payment, visit.posted, &line);
     }
     if (status != STATUS_OK) {
         return store_referred(status);
     }
-    if (__builtin_add_overflow(merge->posted, line.posted - visit.posted, &merge->posted) ||
+    const bool back = run->query->newest_first;
+    const i128 change = line.posted - visit.posted;
+    const i128 reached = merge->posted;
+    if (__builtin_add_overflow(reached, back ? -change : change, &merge->posted) ||
         !balance_valid(merge->posted)) {
         run->head.code = CODE_OVERFLOW;
     }
-    line.posted = merge->posted;
+    line.posted = back ? reached : merge->posted;
     run_line_add(run, &line);
     return STATUS_OK;
 }
@@ -174,6 +173,50 @@ static enum status lines_add(struct run *run, struct merge *merge, struct date_p
         }
         if (status == STATUS_OK && !place_before(next, merge->row)) {
             status = row_next(run, merge);
+        }
+    }
+    write_u32(run->answer, place.slot);
+    write_u64(run->answer, place.seq);
+    return status;
+}
+
+/* The last payment or row up to `place`, with seq 0 if there is none. A row can be too new. */
+static enum status place_last(struct run *run, const struct span *span, struct date_place place,
+                              struct date_place *last, bool *in_history)
+{
+    struct date_key key = {span->account.number, 0, place.slot, place.seq + 1};
+    int64_t time_ns = 0;
+    enum status status =
+        span->from.seq == 0 ? STATUS_OK : past_time(run->txn, span->from.seq, &time_ns);
+    status = status == STATUS_OK ? dates_previous(run->txn, &key) : status;
+    run->looked++;
+    const struct date_place history = {date_slot(time_ns), span->from.seq};
+    const struct date_place row = {key.bucket, key.seq};
+    *in_history = status != STATUS_OK || !place_before(history, row);
+    *last = *in_history ? history : row;
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+/* As lines_add, but from `place` back to `begin`. span.from is the last payment up to `place`. */
+static enum status newest_lines_add(struct run *run, struct merge *merge, struct date_place place,
+                                    struct date_place begin)
+{
+    struct span *span = &merge->span;
+    enum status status = STATUS_OK;
+    run->looked = 0;
+    while (status == STATUS_OK && run->head.code == CODE_OK) {
+        struct date_place next;
+        bool in_history = false;
+        status = place_last(run, span, place, &next, &in_history);
+        run->head.cursor = run->head.seq > 0 && place_before(begin, next) ? 1 : 0;
+        if (status != STATUS_OK || run->head.cursor == 0 || run_full(run)) {
+            break;
+        }
+        const bool known = next.seq <= run->head.seq;
+        place = (struct date_place){next.slot, known ? next.seq - 1 : run->head.seq};
+        status = known ? place_examine(run, merge, next) : STATUS_OK;
+        if (status == STATUS_OK && in_history) {
+            status = run_visit_back(run, span->account.number, &span->from);
         }
     }
     write_u32(run->answer, place.slot);
@@ -216,8 +259,14 @@ enum status run_effective_statement(struct run *run, const struct account *accou
     head->opening = merge.posted;
     if (status == STATUS_OK && query->cursor != 0) {
         status = merge_seek(run, &merge, cursor);
+    } else if (query->newest_first) {
+        merge.span.from = merge.span.to;
+        merge.posted = head->closing;
     }
     run_add(run, &(struct found){.kind = FOUND_STATEMENT, .statement = head});
+    if (status == STATUS_OK && query->newest_first) {
+        return newest_lines_add(run, &merge, query->cursor != 0 ? cursor : merge.end, begin);
+    }
     return status == STATUS_OK ? lines_add(run, &merge, query->cursor != 0 ? cursor : begin)
                                : status;
 }

@@ -27,6 +27,7 @@ struct happened {
     uint32_t parties_count;
     struct party parties[2 * LEGS_MAX];
     char ids[2 * LEGS_MAX][ACCOUNT_ID_BYTES_MAX]; /* of those that the file does not have yet */
+    char reference[REFERENCE_BYTES_MAX];          /* of such an original */
 };
 
 /* ---- who it is of --------------------------------------------------------------------------- */
@@ -177,7 +178,10 @@ static enum status event_fill(struct run *run, struct happened *happened, struct
     for (uint32_t i = 0; i < decision->sides_count; i++) {
         event->held[i] = decision->sides[i].held_after;
     }
-    return read_payment_then(run->txn, &happened->record, &happened->command, &event->payment);
+    struct payment_shown *shown = &event->payment;
+    const enum status status =
+        read_payment_then(run->txn, &happened->record, &happened->command, shown);
+    return status == STATUS_OK ? run_event_reference(run, happened->reference, shown) : status;
 }
 
 /* Every event that anybody is told passes here. Behind it stand the filters that took it. */
@@ -341,9 +345,15 @@ static enum status tail_look(struct run *run, struct reader *records, uint64_t s
     if (!*there) {
         return STATUS_OK;
     }
-    happened_take(run, &happened, last);
-    state_tell(run, &happened.record.decision);
-    return event_tell(run, &happened);
+    struct event_cursor cursor;
+    happened_take(run, &happened, &cursor);
+    const enum status status = event_tell(run, &happened);
+    *there = status != STATUS_NOT_FOUND;
+    if (*there) {
+        *last = cursor;
+        state_tell(run, &happened.record.decision);
+    }
+    return *there ? status : STATUS_OK;
 }
 
 /* The accounts of all filters. False: one of them takes events by more than numbers. */
@@ -392,28 +402,13 @@ static enum status tail_tell_on(struct run *run, uint64_t until_seq, struct even
 
 /* ---- where it begins ------------------------------------------------------------------------ */
 
-/* The record of a seq that the file does not have yet. */
-static bool tail_decision(struct run *run, uint64_t seq, struct decision *decision)
-{
-    struct buffer bytes;
-    struct text form;
-    buffer_init(&bytes, 2 * RECORD_BYTES_MAX);
-    const bool there = run->query->live && tail_read(run->tail, seq, 0, &bytes) > 0;
-    struct reader reader = reader_of(bytes.data, bytes.size);
-    const struct text record = there ? read_text(&reader, RECORD_BYTES_MAX) : TEXT("");
-    reader = reader_of(record.data, record.size);
-    const bool read = there && record_head_read(&reader, seq, decision, &form);
-    buffer_deinit(&bytes);
-    return read;
-}
-
 /* Where there is nothing yet the head's code says so. */
 static enum status cursor_at(struct run *run, uint64_t seq, struct event_cursor *cursor)
 {
     struct record record = {.decision = {.code = CODE_OK}};
     enum status status = STATUS_OK;
     if (seq > run->position->seq) {
-        if (!tail_decision(run, seq, &record.decision)) {
+        if (!run_tail_decision(run, seq, &record.decision)) {
             run->head.code = CODE_READ_TIMEOUT;
         }
     } else if (seq > 0) {
@@ -522,7 +517,7 @@ static enum status oldest_first(struct run *run, struct trail *trail, struct eve
         status = tail_tell_on(run, until_seq, last);
         /* A page that is full must not look like all that there is. */
         struct decision next;
-        if (run_full(run) && tail_decision(run, last->seq + 1, &next)) {
+        if (run_full(run) && run_tail_decision(run, last->seq + 1, &next)) {
             state_tell(run, &next);
         }
     }

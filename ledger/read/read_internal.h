@@ -79,6 +79,8 @@ struct span {
 enum status MUST_CHECK run_payments_collect(struct run *run, const struct span *span,
                                             const struct visit *from, uint64_t seqs[LIST_ITEMS_MAX],
                                             uint32_t *count);
+/* Moves to the account's previous payment. Before the first one, *visit is zero. */
+enum status MUST_CHECK run_visit_back(struct run *run, uint64_t account, struct visit *visit);
 /* Fills in a record's line. `posted` is the balance by ledger time before the record. */
 enum status MUST_CHECK run_line_fill(struct run *run, const struct account *account,
                                      const struct record *record, const struct payment *payment,
@@ -98,6 +100,14 @@ enum status MUST_CHECK run_follower_list(struct run *run);
 /* The holds that have not ended; what ends next comes first. */
 enum status MUST_CHECK run_hold_list(struct run *run);
 
+/* The record of a seq that the file does not have yet. */
+bool run_tail_decision(struct run *run, uint64_t seq, struct decision *decision);
+/*
+ * Adds original_reference to an event. The text can point into `room`. STATUS_NOT_FOUND: the event
+ * is from the tail, and has to wait until the file has its original.
+ */
+enum status MUST_CHECK run_event_reference(const struct run *run, char room[REFERENCE_BYTES_MAX],
+                                           struct payment_shown *shown);
 /* What each seq did, as far as the query's filter takes it. */
 enum status MUST_CHECK run_event_list(struct run *run);
 /* Payments whose ids lie in the query's span, refused ones too, or those with its reference prefix.

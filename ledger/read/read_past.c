@@ -309,6 +309,61 @@ static enum status line_add_up(const struct account *account, const struct decis
     return STATUS_OK;
 }
 
+/* Credit moves in all legs but the last, which is the main account's and can be 0. */
+static void expiring_add_up(const struct account *account, const struct decision *decision,
+                            const struct payment *payment, struct line_shown *line,
+                            uint64_t *counterpart)
+{
+    const uint32_t main = payment_main_side(payment);
+    if (!record_posts(payment, decision) ||
+        payment_side(payment, main)->number != account->number) {
+        return;
+    }
+    u128 *sum = main % 2 == 0 ? &line->expiring_debits : &line->expiring_credits;
+    for (uint32_t i = 0; i + 1 < payment->legs_count; i++) {
+        *sum += payment->legs[i].amount;
+    }
+    *counterpart = payment_side(payment, main ^ 1U)->number;
+}
+
+static struct metadata_shown metadata_of(const struct payment *payment)
+{
+    return payment->has_metadata
+               ? (struct metadata_shown){payment->metadata, metadata_is_erased(payment->metadata)}
+               : (struct metadata_shown){.erased = false};
+}
+
+/*
+ * An original names the same accounts, so whoever sees the line sees the original too. Like
+ * payment.get, this reads the record that ended a wait, because each record is erased separately.
+ */
+static enum status original_metadata_read(struct store_txn *txn, const struct payment *payment,
+                                          struct metadata_shown *metadata)
+{
+    struct record record;
+    struct command command;
+    for (uint32_t i = 0; i < ORIGINALS_MAX && payment_follows(payment); i++) {
+        uint64_t seq = 0;
+        enum status status = store_payment_seq(txn, &payment->original, &seq);
+        status = status == STATUS_OK ? read_seq_now(txn, &seq) : status;
+        status = status == STATUS_OK ? store_command(txn, seq, &record, &command) : status;
+        if (status != STATUS_OK || command.kind != COMMAND_PAYMENT) {
+            return status == STATUS_OK ? STATUS_CORRUPT : store_referred(status);
+        }
+        payment = &command.payment;
+        if (payment->has_metadata) {
+            *metadata = metadata_of(payment);
+            break;
+        }
+    }
+    return STATUS_OK;
+}
+
+static bool line_moves(const struct line_shown *line)
+{
+    return (line->debits | line->credits | line->expiring_debits | line->expiring_credits) != 0;
+}
+
 enum status run_line_fill(struct run *run, const struct account *account,
                           const struct record *record, const struct payment *payment, i128 posted,
                           struct line_shown *line)
@@ -317,7 +372,11 @@ enum status run_line_fill(struct run *run, const struct account *account,
     uint32_t ignored = 0;
     line->posted = posted;
     enum status status = line_add_up(account, &record->decision, &line->posted, line, &counterpart);
-    if (status != STATUS_OK || (line->debits == 0 && line->credits == 0)) {
+    line->with_expiring = run->query->with_expiring;
+    if (line->with_expiring && payment->use_expiring) {
+        expiring_add_up(account, &record->decision, payment, line, &counterpart);
+    }
+    if (status != STATUS_OK || !line_moves(line)) {
         return status;
     }
     line->seq = record->decision.seq;
@@ -329,6 +388,10 @@ enum status run_line_fill(struct run *run, const struct account *account,
     line->original = payment->original;
     line->reference = payment->reference;
     status = read_original_reference(run->txn, payment, &line->original_reference);
+    if (status == STATUS_OK && run->query->with_metadata) {
+        line->metadata = metadata_of(payment);
+        status = original_metadata_read(run->txn, payment, &line->original_metadata);
+    }
     return status == STATUS_OK && counterpart != 0
                ? store_referred(
                      store_account_id(run->txn, counterpart, &line->counterpart, &ignored))
@@ -337,7 +400,7 @@ enum status run_line_fill(struct run *run, const struct account *account,
 
 void run_line_add(struct run *run, const struct line_shown *line)
 {
-    if (line->debits != 0 || line->credits != 0) {
+    if (line_moves(line)) {
         run_add(run, &(struct found){.kind = FOUND_LINE, .line = line});
     }
 }
@@ -376,6 +439,32 @@ static enum status lines_add(struct run *run, const struct span *span, const str
     return status;
 }
 
+enum status run_visit_back(struct run *run, uint64_t account, struct visit *visit)
+{
+    const uint64_t seq = visit->previous_seq;
+    *visit = (struct visit){0};
+    return seq == 0 ? STATUS_OK : store_referred(past_visit(run->txn, account, seq, visit));
+}
+
+/* `shown` is the last payment of the previous page, if there is one. */
+static enum status newest_lines_add(struct run *run, const struct span *span,
+                                    const struct visit *shown)
+{
+    uint64_t listed = run->query->cursor;
+    struct visit next = listed == 0 ? span->to : *shown;
+    enum status status = listed == 0 ? STATUS_OK : run_visit_back(run, span->account.number, &next);
+    run->looked = 0; /* each page must advance, whatever the balances have cost */
+    while (status == STATUS_OK && next.seq > span->from.seq && !run_full(run)) {
+        listed = next.seq;
+        status = run_visit_back(run, span->account.number, &next);
+        run->looked++;
+        i128 posted = next.posted;
+        status = status == STATUS_OK ? line_add(run, &span->account, listed, &posted) : status;
+    }
+    run->head.cursor = next.seq > span->from.seq ? listed : 0;
+    return status;
+}
+
 enum status run_statement(struct run *run)
 {
     struct span span;
@@ -408,5 +497,6 @@ enum status run_statement(struct run *run)
     head.opening = span.from.posted;
     head.closing = span.to.posted;
     run_add(run, &(struct found){.kind = FOUND_STATEMENT, .statement = &head});
-    return lines_add(run, &span, &from);
+    return run->query->newest_first ? newest_lines_add(run, &span, &from)
+                                    : lines_add(run, &span, &from);
 }

@@ -99,17 +99,6 @@ static enum status currency_add(struct run *run, uint32_t number)
     return status;
 }
 
-/* Who has none of its accounts, an approver for one, need not have seen what it follows. */
-static bool has_an_account(const struct user *viewer, const struct payment *payment)
-{
-    bool found = viewer == NULL;
-    for (uint32_t i = 0; i < payment->legs_count && !found; i++) {
-        found = sight_account(viewer, payment->legs[i].debit.text) ||
-                sight_account(viewer, payment->legs[i].credit.text);
-    }
-    return found;
-}
-
 static enum status payment_then(struct store_txn *txn, uint64_t seq, struct payment_shown *view)
 {
     struct record record;
@@ -131,9 +120,7 @@ static enum status payment_add(struct run *run, uint64_t seq, bool then)
     struct payment_shown view;
     enum status status = store_referred(then ? payment_then(run->txn, seq, &view)
                                              : read_payment(run->txn, seq, &view));
-    if (status == STATUS_OK && view.outcome.code == CODE_OK &&
-        (has_an_account(run->viewer, &view.payment) ||
-         sight_sender(run->viewer, text_of(view.by.id)))) {
+    if (status == STATUS_OK && view.outcome.code == CODE_OK) {
         status = read_original_reference(run->txn, &view.payment, &view.original_reference);
     }
     if (status != STATUS_OK) {

@@ -261,6 +261,16 @@ static void conditions_veil(const struct user *viewer, struct payment_shown *sho
     }
 }
 
+/* A user with none of its accounts, such as an approver, may not see the payment's original. */
+static void original_veil(const struct user *viewer, struct payment_shown *shown)
+{
+    bool found = shown->original_reference.size == 0;
+    for (uint32_t side = 0; side < 2 * shown->payment.legs_count && !found; side++) {
+        found = sight_account(viewer, payment_side(&shown->payment, side)->text);
+    }
+    shown->original_reference = found ? shown->original_reference : TEXT("");
+}
+
 void sight_veil_payment(const struct user *viewer, enum sight sight, struct payment_shown *shown)
 {
     if (viewer == NULL) {
@@ -285,6 +295,7 @@ void sight_veil_payment(const struct user *viewer, enum sight sight, struct paym
     }
     if (!sight_sender(viewer, text_of(shown->by.id))) {
         shown->by.id[0] = '\0';
+        original_veil(viewer, shown);
     }
 }
 
@@ -293,6 +304,9 @@ void sight_veil_event(const struct user *viewer, enum sight sight, struct event_
     assert(sight != SIGHT_NONE);
     if (event_is_payment(event->type)) {
         sight_veil_payment(viewer, sight, &event->payment); /* what is held goes with its entry */
+        if (viewer != NULL && event->payment.payment.step != STEP_NONE) {
+            original_veil(viewer, &event->payment); /* `by` is the approver here */
+        }
     } else if (!sight_sender(viewer, text_of(event->by.id))) {
         event->by.id[0] = '\0';
     }

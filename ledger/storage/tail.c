@@ -25,6 +25,8 @@ struct opened {
     uint32_t currency;
 };
 
+enum { ID_BUCKET_BITS = 14 }; /* four records for each bucket in a full ring */
+
 struct tail {
     pthread_mutex_t lock;
     _Atomic uint64_t seq;         /* told */
@@ -37,6 +39,8 @@ struct tail {
     struct buffer staged_records;  /* each behind its u32 size and two u16 marks */
     struct buffer staged_accounts; /* struct opened */
     struct place places[TAIL_RECORDS_MAX];
+    _Atomic uint64_t id_newest[1 << ID_BUCKET_BITS]; /* the newest seq of each bucket */
+    _Atomic uint64_t id_before[TAIL_RECORDS_MAX];    /* by seq: the previous one of its bucket */
     struct opened accounts[TAIL_ACCOUNTS_MAX];
     uint8_t bytes[TAIL_RING_BYTES];
 };
@@ -101,6 +105,27 @@ void tail_add(struct tail *tail, struct text record, uint64_t debit, uint64_t cr
     write_u16(&tail->staged_records, mark_of(debit));
     write_u16(&tail->staged_records, mark_of(credit));
     write_bytes(&tail->staged_records, record.data, record.size);
+}
+
+static size_t id_bucket(const struct uuid *id)
+{
+    const uint64_t multiplier = UINT64_C(0x9e3779b97f4a7c15); /* Fibonacci hashing */
+    const uint64_t folded = get_u64(id->bytes) ^ get_u64(id->bytes + sizeof(uint64_t));
+    return (folded ^ folded >> 32) * multiplier >> (64 - ID_BUCKET_BITS);
+}
+
+void tail_add_id(struct tail *tail, const struct uuid *id, uint64_t seq)
+{
+    _Atomic uint64_t *newest = &tail->id_newest[id_bucket(id)];
+    atomic_store_explicit(&tail->id_before[seq % TAIL_RECORDS_MAX],
+                          atomic_load_explicit(newest, memory_order_relaxed), memory_order_relaxed);
+    atomic_store_explicit(newest, seq, memory_order_release);
+}
+
+uint64_t tail_id_seq(const struct tail *tail, const struct uuid *id, uint64_t tried)
+{
+    return atomic_load(tried == 0 ? &tail->id_newest[id_bucket(id)]
+                                  : &tail->id_before[tried % TAIL_RECORDS_MAX]);
 }
 
 void tail_erase(struct tail *tail, uint64_t record, uint64_t erasure)

@@ -32,6 +32,8 @@ void tail_begin(struct tail *tail, uint64_t seq, uint64_t accounts_count);
  * numbers of the only two accounts that the record is about; 0: it may be about any. */
 void tail_add(struct tail *tail, struct text record, uint64_t debit, uint64_t credit);
 void tail_add_account(struct tail *tail, const struct account *account);
+/* Notes the id of the payment at this seq, for tail_id_seq. */
+void tail_add_id(struct tail *tail, const struct uuid *id, uint64_t seq);
 /* The command at seq `erasure` has erased the metadata of `record`. */
 void tail_erase(struct tail *tail, uint64_t record, uint64_t erasure);
 /* Shows what was added since: it ends at this seq, and with so many accounts. */
@@ -62,6 +64,12 @@ uint32_t tail_read(struct tail *tail, uint64_t seq, size_t bytes_max, struct buf
 /* The first seq from this one on that may be about such an account, or is not there; at most
  * `last`. */
 uint64_t tail_skip(struct tail *tail, uint64_t seq, uint64_t last, const struct tail_marks *marks);
+
+/*
+ * The newest seq that may have a payment with this id, or the one before `tried` unless that is 0.
+ * It is only a hint, so compare the record's id. 0: there is no more.
+ */
+uint64_t tail_id_seq(const struct tail *tail, const struct uuid *id, uint64_t tried);
 
 /* The id and the currency of an account that was opened lately. */
 bool tail_account(struct tail *tail, uint64_t number, char id[ACCOUNT_ID_BYTES_MAX],

@@ -66,6 +66,28 @@ async def metadata_is_erased_by_the_seq_and_time_of_its_result(t):
 
 
 @case()
+async def a_statement_leaves_both_kinds_of_metadata_as_they_are(t):
+    client, metadata = await t.client(), {"amount": "12"}
+    paid = value(await client.one(t.pay(metadata=metadata)))
+    value(await client.one(call("payment.create", {
+        "id": str(uuid.uuid4()), "refund": paid["id"], "amount": {"$int": "1"}})))
+    refund, sale = value(await client.iterate(call("account.statement", {
+        "id": t.shop, "limit": 1, "order": "newest", "with_metadata": True,
+        "with_expiring": True})))
+    assert refund["original_metadata"] == sale["metadata"] == metadata, (refund, sale)
+    assert refund["expiring_credits"] == 0, refund
+
+
+@case()
+async def an_unknown_kind_keeps_its_name(t):
+    async def newer(_request, _forward):
+        return {"result": {"lines": [{"kind": "pledge"}], "cursor": None}}
+    _, client = await t.behind(newer)
+    line, = value(await client.iterate(call("account.statement", {"id": t.shop})))
+    assert line["kind"] == "pledge", line
+
+
+@case()
 async def a_sum_follows_its_cursor(t):
     accounts = 4200  # one request reads at most 4,096
 

@@ -106,7 +106,8 @@ def untagged(line):
 def plain(value, name=""):
     """Turns a driver's amounts into integers, and gives its times nine decimals."""
     if isinstance(value, dict):
-        return {key: one if key == "metadata" else plain(one, key) for key, one in value.items()}
+        return {key: one if key.endswith("metadata") else plain(one, key)
+                for key, one in value.items()}
     if isinstance(value, list):
         return [plain(one, name) for one in value]
     if isinstance(value, str) and name in AMOUNT_NAMES and value != "unlimited":

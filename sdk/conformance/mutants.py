@@ -24,7 +24,7 @@ MUTANTS = {
          "node-http | json.js | BigInt(value) | BigInt(Number(value))",
          "python | _json.py | = int(one) | = int(float(one))"),
         ("metadata is not converted", "node-http | json.js | key !== 'metadata' | true",
-         'python | _json.py | inner != "metadata" | True')],
+         'python | _json.py | inner not in ("metadata", "original_metadata") | True')],
     "a_missing_amount_never_means_everything": [
         ("a part needs its amount", "node-http | wrappers.js | name === 'refundAmount' | false",
          'python | _wrappers.py | "amount" in fields | True')],

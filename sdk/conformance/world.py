@@ -92,7 +92,8 @@ def call(method, params=None, **options):
 def tagged(value, name=""):
     """Marks the integers that a driver must pass as amounts."""
     if isinstance(value, dict):
-        return {key: one if key == "metadata" else tagged(one, key) for key, one in value.items()}
+        return {key: one if key.endswith("metadata") else tagged(one, key)
+                for key, one in value.items()}
     if isinstance(value, (list, tuple)):
         return [tagged(one, name) for one in value]
     return {"$int": str(value)} if type(value) is int and name in AMOUNTS else value

@@ -15,7 +15,7 @@ PLAIN = {"string": "string", "uuid": "string", "integer": "int64", "scale": "int
 # Optional parameters in which zero or false means the same as absence. Others are pointers.
 ZERO_IS_ABSENT = {"limit", "min_seq", "stale", "wait", "force", "keep", "up_to", "set", "final",
                   "all_captures", "restores", "restores_unapproved", "exempt_forced",
-                  "use_expiring", "counts_all_tiers"}
+                  "use_expiring", "counts_all_tiers", "with_metadata", "with_expiring"}
 # Strings in which "" differs from absence.
 EMPTY_IS_A_VALUE = {"tier", "zone"}
 PREFIXES = {"ErrorCode": "Code", "EventType": "Event", "PaymentStatus": "Status",
@@ -104,6 +104,8 @@ def struct(name: str, summary: str, schema: Schema, more: str = "") -> Iterator[
     values = []
     for field, member, required, _ in members(schema):
         kind = field_type(field, member, required, is_given(schema))
+        if (name, kind) == ("StatementLine", "Metadata"):
+            kind = "*Metadata"  # a map would stop programs from comparing lines with ==
         tag = f'`json:"{field}{",omitempty" * (not required)}"`'
         if text := describe(member):
             yield aligned(rows) + comment(f"{exported(field)}: {text}", "\t")

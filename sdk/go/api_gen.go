@@ -145,8 +145,8 @@ func (s AccountService) Open(ctx context.Context, params AccountOpenParams) (*Ac
 	return invoke[AccountOpenResult](ctx, s.client, "account.open", params)
 }
 
-// Statement calls account.statement. Returns an account's payments in a period, oldest first, with the
-// balance after each.
+// Statement calls account.statement. Returns an account's payments in a period, with the balance after
+// each.
 func (s AccountService) Statement(ctx context.Context, params AccountStatementParams) *List[StatementLine, AccountStatementResult] {
 	return newList(ctx, s.client, "account.statement", params, func(page *AccountStatementResult) ([]StatementLine, string, bool) {
 		return page.Lines, page.Cursor, page.Cursor == ""

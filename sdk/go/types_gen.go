@@ -651,6 +651,19 @@ type StatementLine struct {
 	Posted *Amount `json:"posted"`
 	// Counterpart: the other account, if there is exactly one
 	Counterpart string `json:"counterpart,omitempty"`
+	// ExpiringDebits: with_expiring: the credit that was spent or expired, in addition to debits
+	ExpiringDebits *Amount `json:"expiring_debits,omitempty"`
+	// ExpiringCredits: with_expiring: the credit that a refund returned, in addition to credits
+	ExpiringCredits *Amount `json:"expiring_credits,omitempty"`
+	// Metadata: with_metadata: metadata of the payment
+	Metadata *Metadata `json:"metadata,omitempty"`
+	// MetadataErased: true in place of metadata that was erased
+	MetadataErased bool `json:"metadata_erased,omitempty"`
+	// OriginalMetadata: with_metadata: metadata of the original; for a capture without any, that of its
+	// hold
+	OriginalMetadata *Metadata `json:"original_metadata,omitempty"`
+	// OriginalMetadataErased: true in place of original_metadata that was erased
+	OriginalMetadataErased bool `json:"original_metadata_erased,omitempty"`
 }
 
 // Currency is a currency and its number of decimals.
@@ -2123,7 +2136,7 @@ type AccountListResult struct {
 }
 
 // AccountStatementResult is the result of account.statement. Returns an account's payments in a
-// period, oldest first, with the balance after each.
+// period, with the balance after each.
 type AccountStatementResult struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -3116,7 +3129,7 @@ func (p AccountListParams) wire() any {
 }
 
 // AccountStatementParams has the parameters of account.statement. Returns an account's payments in a
-// period, oldest first, with the balance after each.
+// period, with the balance after each.
 type AccountStatementParams struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -3134,6 +3147,12 @@ type AccountStatementParams struct {
 	Limit int64 `json:"limit,omitempty"`
 	// Cursor: cursor from the previous page; null: first page
 	Cursor string `json:"cursor,omitempty"`
+	// Order: sort order; default oldest first; one of oldest, newest
+	Order string `json:"order,omitempty"`
+	// WithMetadata: add the metadata of each payment and of its original
+	WithMetadata bool `json:"with_metadata,omitempty"`
+	// WithExpiring: add the expiring credit that was spent, refunded or expired
+	WithExpiring bool `json:"with_expiring,omitempty"`
 	// MinSeq: read a state that includes this seq
 	MinSeq int64 `json:"min_seq,omitempty"`
 	// Stale: read this node's local state, which may be stale

@@ -44,6 +44,8 @@ static size_t found_keep(void *data, const struct found *found, struct buffer *a
         write_text(answer, found->line->original_reference);
         write_text(answer, found->line->reference);
         write_text(answer, found->line->counterpart);
+        write_text(answer, found->line->metadata.json);
+        write_text(answer, found->line->original_metadata.json);
     } else if (found->kind == FOUND_USER) {
         user_shown_write(answer, found->user, found->maker);
     } else if (found->kind == FOUND_RULE) {
@@ -92,4 +94,6 @@ void found_line(struct reader *reader, struct line_shown *line)
     line->original_reference = read_text(reader, REFERENCE_BYTES_MAX);
     line->reference = read_text(reader, REFERENCE_BYTES_MAX);
     line->counterpart = read_text(reader, ACCOUNT_ID_BYTES_MAX);
+    line->metadata.json = read_text(reader, METADATA_BYTES_MAX);
+    line->original_metadata.json = read_text(reader, METADATA_BYTES_MAX);
 }

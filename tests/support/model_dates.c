@@ -85,7 +85,7 @@ bool model_window_allows(const struct model *model, const struct model_command *
 struct expected_line {
     int64_t effective_ns;
     uint64_t seq;
-    u128 debits, credits;
+    u128 debits, credits, expiring;
 };
 
 /* Balances are credits minus debits. The model's amounts keep them within 128 bits. */
@@ -105,6 +105,24 @@ struct check {
     struct answer_head head;
     uint64_t fingerprint;
 };
+
+u128 model_credit_moved(const struct model_posted *posted, int account)
+{
+    u128 sum = 0;
+    bool is_main = false;
+    for (uint32_t i = 0; posted->use_expiring && i < posted->legs_count; i++) {
+        const struct model_leg *leg = &posted->legs[i];
+        is_main = (posted->follows == FIELD_REFUND ? leg->credit : leg->debit) == account;
+        sum += is_main ? 0 : leg->amount;
+    }
+    return is_main ? sum : 0;
+}
+
+/* The options follow from the report, so that a repeated report has the same lines. */
+static bool has_option(const struct model_report *report, uint32_t bit)
+{
+    return ((report->limit + (uint32_t)report->account) >> bit & 1) != 0;
+}
 
 static int line_order(const void *left, const void *right)
 {
@@ -136,9 +154,10 @@ static void expect(const struct model *model, const struct model_report *report,
             line.debits += leg->debit == report->account ? leg->amount : 0;
             line.credits += leg->credit == report->account ? leg->amount : 0;
         }
+        line.expiring = has_option(report, 0) ? model_credit_moved(posted, report->account) : 0;
         if (line.effective_ns < report->from_ns) {
             expected->opening += (i128)line.credits - (i128)line.debits;
-        } else if (line.debits != 0 || line.credits != 0) {
+        } else if (line.debits != 0 || line.credits != 0 || line.expiring != 0) {
             expected->lines[expected->count++] = line;
         }
     }
@@ -245,7 +264,10 @@ static const char *statement_fault(struct check *check, int account)
 {
     const struct expected *expected = &check->expected;
     struct query query = query_of(check, QUERY_STATEMENT, account);
-    i128 balance = expected->opening;
+    const bool back = has_option(check->report, 1);
+    query.newest_first = back;
+    query.with_expiring = has_option(check->report, 0);
+    i128 balance = back ? expected->balances[account] : expected->opening;
     size_t at = 0;
     do {
         struct statement_head statement;
@@ -262,14 +284,18 @@ static const char *statement_fault(struct check *check, int account)
         }
         for (uint32_t i = 0; i < check->head.count; i++, at++) {
             struct line_shown line;
-            const struct expected_line *wanted = &expected->lines[at];
+            const struct expected_line *wanted =
+                &expected->lines[back && at < expected->count ? expected->count - 1 - at : at];
             found_line(&reader, &line);
-            balance += (i128)wanted->credits - (i128)wanted->debits;
+            const i128 change = (i128)wanted->credits - (i128)wanted->debits;
+            const i128 after = back ? balance : balance + change;
+            balance += back ? -change : change;
             check->fingerprint = check->fingerprint * 31 + line.seq;
             if (at == expected->count || line.seq != wanted->seq ||
                 line.effective_ns != wanted->effective_ns || line.debits != wanted->debits ||
                 line.credits != wanted->credits ||
-                line.posted != on_side(check, account, balance)) {
+                line.expiring_debits + line.expiring_credits != wanted->expiring ||
+                line.posted != on_side(check, account, after)) {
                 return "a line differs";
             }
         }

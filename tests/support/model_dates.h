@@ -31,4 +31,7 @@ struct model_report {
 const char *model_report_fault(const struct model *model, struct ledger *ledger,
                                const struct model_report *report, uint64_t *fingerprint);
 
+/* The expiring credit of this main account that the payment's legs take or return. */
+u128 model_credit_moved(const struct model_posted *posted, int account);
+
 #endif

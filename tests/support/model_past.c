@@ -5,6 +5,7 @@
 #include "ledger/api/sum.h"
 #include "tests/support/check.h"
 #include "tests/support/found.h"
+#include "tests/support/model_dates.h"
 #include "tests/support/model_internal.h"
 
 #include <string.h>
@@ -17,6 +18,7 @@ struct past_line {
     int64_t time_ns;
     uint64_t id; /* 1 + the payment's */
     u128 debits, credits;
+    u128 expiring; /* the credit of this account that moved */
     i128 posted;
     u128 held;
     uint64_t entries;
@@ -48,6 +50,7 @@ static struct past_line *line_of(struct past_list *list, const struct model_outc
     line->id = id;
     line->debits = 0;
     line->credits = 0;
+    line->expiring = 0;
     list->count++;
     return line;
 }
@@ -96,6 +99,14 @@ static void payment_add(struct model_world *world, const struct model_posted *po
         leg.amount = moves ? leg.amount : 0;
         leg_add(world, &outcome, posted->id + 1, &leg, true);
         leg_add(world, &outcome, posted->id + 1, &leg, false);
+    }
+    const struct model_leg *last = &posted->legs[posted->legs_count - 1];
+    const bool back = posted->follows == FIELD_REFUND;
+    const int main = back ? last->credit : last->debit;
+    if (moves && model_credit_moved(posted, main) != 0) {
+        struct past_line *line = line_of(&lists[main], &outcome, posted->id + 1);
+        line->expiring = model_credit_moved(posted, main);
+        line->counterpart = back ? last->debit : last->credit;
     }
     struct model_leg left[LEGS_MAX];
     if (ends) {
@@ -223,13 +234,40 @@ static void compare_line(const struct model_world *world, const struct past_line
     assert_true(text_equal(line->counterpart, counterpart));
 }
 
-/* The next line from there on: what moved nothing has none. */
-static uint32_t line_next(const struct past_list *list, uint32_t at, uint32_t end)
+static void compare_metadata(const struct model_payment *payment, struct metadata_shown shown)
 {
-    while (at < end && list->lines[at].debits == 0 && list->lines[at].credits == 0) {
-        at++;
+    const bool given = payment != NULL && payment->metadata != NULL;
+    assert_true(shown.erased == (given && payment->metadata_value == MODEL_METADATA_ERASED));
+    assert_true(text_equal(shown.json, text_of(given && !shown.erased ? payment->metadata : "")));
+}
+
+static void compare_options(const struct model *model, const struct query *query,
+                            const struct past_line *expected, const struct line_shown *line)
+{
+    const struct model_payment *payment = model->records[expected->id - 1].payment;
+    const struct model_payment *original = payment;
+    const u128 expiring = query->with_expiring ? expected->expiring : 0;
+    assert_true(line->expiring_debits == (line->refund ? 0 : expiring));
+    assert_true(line->expiring_credits == (line->refund ? expiring : 0));
+    do {
+        original = original->original != 0 ? model->records[original->original - 1].payment : NULL;
+    } while (original != NULL && original->metadata == NULL);
+    compare_metadata(query->with_metadata ? payment : NULL, line->metadata);
+    compare_metadata(query->with_metadata ? original : NULL, line->original_metadata);
+}
+
+/* Takes the next line off one end of the range. What moved nothing has none. */
+static const struct past_line *line_take(const struct past_list *list, const struct query *query,
+                                         uint32_t *low, uint32_t *high)
+{
+    while (*low < *high) {
+        const struct past_line *line = &list->lines[query->newest_first ? --*high : (*low)++];
+        if (line->debits != 0 || line->credits != 0 ||
+            (query->with_expiring && line->expiring != 0)) {
+            return line;
+        }
     }
-    return at;
+    return NULL;
 }
 
 /* A whole statement, page by page. */
@@ -246,7 +284,11 @@ static void compare_statement(struct model_world *world, int account, struct buf
     uint32_t begin = lines_before(list, &query.from, 0);
     const uint32_t end = lines_before(list, &query.to, list->count);
     begin = begin < end ? begin : end; /* a span that ends before it begins is empty */
-    uint32_t at = begin;
+    uint32_t low = begin;
+    uint32_t high = end;
+    query.newest_first = model_one_in(world, 2);
+    query.with_metadata = model_one_in(world, 2);
+    query.with_expiring = model_one_in(world, 2);
     for (uint32_t pages = 0; pages == 0 || query.cursor != 0; pages++) {
         struct answer_head head;
         struct statement_head statement;
@@ -258,18 +300,18 @@ static void compare_statement(struct model_world *world, int account, struct buf
         for (uint32_t i = 0; i < head.count; i++) {
             struct line_shown line;
             found_line(&reader, &line);
-            at = line_next(list, at, end);
-            assert_true(at < end);
-            compare_line(world, &list->lines[at], &line);
-            at++;
+            const struct past_line *expected = line_take(list, &query, &low, &high);
+            assert_non_null(expected);
+            compare_line(world, expected, &line);
+            compare_options(&world->model, &query, expected, &line);
         }
         assert_int_equal(reader_left(&reader), 0);
         query.cursor = head.cursor;
-        if (pages == 3 && at < end) {
+        if (pages == 3 && low < high) {
             return; /* the beginnings of long ones */
         }
     }
-    assert_int_equal(line_next(list, at, end), end);
+    assert_null(line_take(list, &query, &low, &high));
 }
 
 static void compare_moment(struct model_world *world, int account, struct buffer *answer)

@@ -125,6 +125,6 @@ def decode(value: Any, name: str = "") -> Any:
         if kind is str:
             if inner in AMOUNT_NAMES and _is_digits(one):
                 value[key] = int(one)
-        elif (kind is dict or kind is list) and inner != "metadata":
+        elif (kind is dict or kind is list) and inner not in ("metadata", "original_metadata"):
             decode(one, inner)
     return value

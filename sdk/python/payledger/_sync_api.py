@@ -149,12 +149,15 @@ class AccountMethods:
         at: int | str | datetime | None = None,
         limit: int | None = None,
         cursor: str | None = None,
+        order: Literal["oldest", "newest"] | None = None,
+        with_metadata: bool | None = None,
+        with_expiring: bool | None = None,
         min_seq: int | None = None,
         stale: bool | None = None,
         final: bool | None = None,
         timeout: float | None = None,
     ) -> Listing[t.StatementLine, t.AccountStatementResult]:
-        """Returns an account's payments in a period, oldest first, with the balance after each.
+        """Returns an account's payments in a period, with the balance after each.
 
         Args:
             id: id of the account
@@ -166,6 +169,9 @@ class AccountMethods:
             at: with effective_before: as known at this point; default: now
             limit: rows in each page; default 1,000
             cursor: cursor from the previous page; null: first page
+            order: sort order; default oldest first
+            with_metadata: add the metadata of each payment and of its original
+            with_expiring: add the expiring credit that was spent, refunded or expired
             min_seq: read a state that includes this seq
             stale: read this node's local state, which may be stale
             final: true: reject a point that the ledger has not reached
@@ -174,6 +180,7 @@ class AccountMethods:
             ["id"],
             {"id": id, "from": from_, "to": to, "effective_from": effective_from,
              "effective_before": effective_before, "at": at, "limit": limit, "cursor": cursor,
+             "order": order, "with_metadata": with_metadata, "with_expiring": with_expiring,
              "min_seq": min_seq, "stale": stale, "final": final})
         result: Listing[t.StatementLine, t.AccountStatementResult]
         result = self._client._list("account.statement", "lines", fields, timeout)

@@ -222,6 +222,18 @@ class StatementLine(_StatementLine, total=False):
     reference: str
     #: the other account, if there is exactly one
     counterpart: str
+    #: with_expiring: the credit that was spent or expired, in addition to debits
+    expiring_debits: int
+    #: with_expiring: the credit that a refund returned, in addition to credits
+    expiring_credits: int
+    #: with_metadata: metadata of the payment
+    metadata: Dict[str, Any]
+    #: true in place of metadata that was erased
+    metadata_erased: bool
+    #: with_metadata: metadata of the original; for a capture without any, that of its hold
+    original_metadata: Dict[str, Any]
+    #: true in place of original_metadata that was erased
+    original_metadata_erased: bool
 
 
 class _Currency(TypedDict):

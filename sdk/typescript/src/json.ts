@@ -65,7 +65,7 @@ export function decode(value: unknown, name = ''): unknown {
     for (let index = 0; index < value.length; index++) value[index] = decode(value[index], name)
   } else if (isObject(value)) {
     for (const key of Object.keys(value)) {
-      if (key !== 'metadata') value[key] = decode(value[key], key)
+      if (key !== 'metadata' && key !== 'original_metadata') value[key] = decode(value[key], key)
     }
   }
   return value

@@ -115,7 +115,7 @@ export abstract class Api {
     open: (params: t.AccountOpenParams, options?: CallOptions):
     Promise<t.AccountOpenResult> =>
       this.call('account.open', params, options) as Promise<t.AccountOpenResult>,
-    /** Returns an account's payments in a period, oldest first, with the balance after each. */
+    /** Returns an account's payments in a period, with the balance after each. */
     statement: (params: t.AccountStatementParams, options?: CallOptions):
     Listing<t.StatementLine, t.AccountStatementResult> =>
       this.list('account.statement', 'lines', params, options),

@@ -4,8 +4,9 @@ export const VERSION = '0.6.0'
 export const AMOUNT_NAMES = new Set([
   'amount', 'amounts', 'asked', 'available', 'captured', 'closing', 'credit_balance', 'credit_held',
   'credits', 'credits_held', 'credits_posted', 'debit_balance', 'debit_held', 'debits',
-  'debits_held', 'debits_posted', 'excess', 'expiring', 'held', 'lowered', 'max', 'min', 'needed',
-  'opening', 'overdraft', 'posted', 'posted_before', 'raised', 'refunded', 'total'
+  'debits_held', 'debits_posted', 'excess', 'expiring', 'expiring_credits', 'expiring_debits',
+  'held', 'lowered', 'max', 'min', 'needed', 'opening', 'overdraft', 'posted', 'posted_before',
+  'raised', 'refunded', 'total'
 ])
 export const READS = new Set([
   'account.get', 'account.list', 'account.statement', 'account.sum', 'cluster.clients',

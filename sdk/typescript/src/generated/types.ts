@@ -191,6 +191,18 @@ export interface StatementLine {
   posted: bigint
   /** the other account, if there is exactly one */
   counterpart?: string
+  /** with_expiring: the credit that was spent or expired, in addition to debits */
+  expiring_debits?: bigint
+  /** with_expiring: the credit that a refund returned, in addition to credits */
+  expiring_credits?: bigint
+  /** with_metadata: metadata of the payment */
+  metadata?: Record<string, unknown>
+  /** true in place of metadata that was erased */
+  metadata_erased?: boolean
+  /** with_metadata: metadata of the original; for a capture without any, that of its hold */
+  original_metadata?: Record<string, unknown>
+  /** true in place of original_metadata that was erased */
+  original_metadata_erased?: boolean
 }
 
 export interface Currency {
@@ -2837,6 +2849,12 @@ export interface AccountStatementParams {
   limit?: number | undefined
   /** cursor from the previous page; null: first page */
   cursor?: string | null | undefined
+  /** sort order; default oldest first */
+  order?: 'oldest' | 'newest' | undefined
+  /** add the metadata of each payment and of its original */
+  with_metadata?: boolean | undefined
+  /** add the expiring credit that was spent, refunded or expired */
+  with_expiring?: boolean | undefined
   /** read a state that includes this seq */
   min_seq?: number | undefined
   /** read this node's local state, which may be stale */

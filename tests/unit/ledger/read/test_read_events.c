@@ -330,6 +330,41 @@ static void a_user_who_is_not_written_yet_is_waited_for(void **state)
     assert_true(text_equal(event.command.user_update.user.text, TEXT("ann")));
 }
 
+/* Its id shares a bucket of the tail's index with all others of this function. */
+static struct command colliding_hold(uint8_t number)
+{
+    struct command hold = make_hold(1, "bank", "shop", 9, 600);
+    memset(hold.payment.id.bytes, number, sizeof(hold.payment.id.bytes));
+    return hold;
+}
+
+static void an_original_is_found_in_the_tail_or_waited_for(void **state)
+{
+    (void)state;
+    struct query query = chosen(NULL, "payment.posted");
+    struct command hold = colliding_hold(1);
+    struct command capture = make_capture(30, 1, 5);
+    query.live = true;
+    query.from = (struct point){.kind = POINT_SEQ, .seq = 20};
+    hold.payment.has_reference = true;
+    hold.payment.reference = TEXT("order");
+    capture.payment.original = hold.payment.id;
+    assert_int_equal(ask(hold), CODE_OK);
+    assert_int_equal(ask(colliding_hold(2)), CODE_OK);
+    assert_int_equal(ask(capture), CODE_OK);
+    assert_int_equal(ask(make_refund(31, 30, 1)), CODE_OK);
+    EXPECT_PAGE(&query, 23, 24);
+    assert_true(text_equal(event.payment.original_reference, TEXT("order")));
+    for (uint8_t number = 3; number < 30; number++) {
+        assert_int_equal(ask(colliding_hold(number)), CODE_OK);
+    }
+    EXPECT_PAGE(&query, 0);
+    assert_true(last.seq == 22);
+    check_ok(ledger_commit(driver.ledger));
+    EXPECT_PAGE(&query, 23, 24);
+    assert_true(text_equal(event.payment.original_reference, TEXT("order")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -342,6 +377,7 @@ int main(void)
         cmocka_unit_test(a_read_for_very_many_patterns_ends_early),
         cmocka_unit_test(what_is_not_written_yet_is_told),
         cmocka_unit_test(a_user_who_is_not_written_yet_is_waited_for),
+        cmocka_unit_test(an_original_is_found_in_the_tail_or_waited_for),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

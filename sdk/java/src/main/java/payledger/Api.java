@@ -463,7 +463,7 @@ public abstract class Api {
       return invokeAsync("account.open", params, AccountOpenResult.class, Mode.PLAIN);
     }
 
-    /** Returns an account's payments in a period, oldest first, with the balance after each. */
+    /** Returns an account's payments in a period, with the balance after each. */
     public Listing<StatementLine, AccountStatementResult> statement(AccountStatementParams params) {
       return listing("account.statement", params, AccountStatementResult.class, AccountStatementResult::lines);
     }

@@ -91,6 +91,24 @@ public final class AccountStatementParams extends Params {
     return this;
   }
 
+  /** Sort order; default oldest first; one of oldest, newest. */
+  public AccountStatementParams order(String value) {
+    set("order", value);
+    return this;
+  }
+
+  /** Add the metadata of each payment and of its original. */
+  public AccountStatementParams withMetadata(boolean value) {
+    set("with_metadata", value);
+    return this;
+  }
+
+  /** Add the expiring credit that was spent, refunded or expired. */
+  public AccountStatementParams withExpiring(boolean value) {
+    set("with_expiring", value);
+    return this;
+  }
+
   /** Read a state that includes this seq. */
   public AccountStatementParams minSeq(long value) {
     set("min_seq", value);

@@ -8,8 +8,8 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * The result of account.statement. Returns an account's payments in a period, oldest first, with
- * the balance after each. An absent member is null, or false for a flag.
+ * The result of account.statement. Returns an account's payments in a period, with the balance
+ * after each. An absent member is null, or false for a flag.
  *
  * @param id id of the account
  * @param currency its currency

@@ -2,6 +2,7 @@
 package payledger.model;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigInteger;
 import java.time.Instant;
 import java.util.UUID;
@@ -21,6 +22,13 @@ import java.util.UUID;
  * @param credits sum of the payment's credits to this account
  * @param posted balance after the payment
  * @param counterpart the other account, if there is exactly one
+ * @param expiringDebits with_expiring: the credit that was spent or expired, in addition to debits
+ * @param expiringCredits with_expiring: the credit that a refund returned, in addition to credits
+ * @param metadata with_metadata: metadata of the payment
+ * @param metadataErased true in place of metadata that was erased
+ * @param originalMetadata with_metadata: metadata of the original; for a capture without any, that
+ *     of its hold
+ * @param originalMetadataErased true in place of original_metadata that was erased
  */
 public record StatementLine(
     @JsonProperty("seq") long seq,
@@ -34,4 +42,18 @@ public record StatementLine(
     @JsonProperty("debits") BigInteger debits,
     @JsonProperty("credits") BigInteger credits,
     @JsonProperty("posted") BigInteger posted,
-    @JsonProperty("counterpart") String counterpart) {}
+    @JsonProperty("counterpart") String counterpart,
+    @JsonProperty("expiring_debits") BigInteger expiringDebits,
+    @JsonProperty("expiring_credits") BigInteger expiringCredits,
+    @JsonProperty("metadata") ObjectNode metadata,
+    @JsonProperty("metadata_erased") boolean metadataErased,
+    @JsonProperty("original_metadata") ObjectNode originalMetadata,
+    @JsonProperty("original_metadata_erased") boolean originalMetadataErased) {
+  /** Takes the members of an earlier release. The others are absent. */
+  public StatementLine(long seq, Instant time, Instant effectiveAt, UUID payment, String kind,
+      UUID original, String originalReference, String reference, BigInteger debits,
+      BigInteger credits, BigInteger posted, String counterpart) {
+    this(seq, time, effectiveAt, payment, kind, original, originalReference, reference, debits,
+        credits, posted, counterpart, null, null, null, false, null, false);
+  }
+}
