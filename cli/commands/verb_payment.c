@@ -7,8 +7,6 @@
 #include "cli/console/table.h"
 #include "ledger/model/reference.h"
 
-#include <stdlib.h>
-
 enum { LEG_CELLS = 4 }; /* that leg_cells adds */
 
 struct shown {
@@ -166,8 +164,8 @@ static void follower_row(void *data, const struct value *payment)
 {
     struct shown *shown = data;
     const struct text status = member_text(payment, "status");
-    const bool done = text_equal(status, TEXT("posted")) || text_equal(status, TEXT("released")) ||
-                      text_equal(status, TEXT("raised")) || text_equal(status, TEXT("lowered"));
+    const bool done = !text_equal(status, TEXT("pending")) &&
+                      !text_equal(status, TEXT("refused")) && !text_equal(status, TEXT("expired"));
     for (const struct value *leg = value_first(member(payment, "legs")); leg != NULL;
          leg = value_next(leg)) {
         table_cell(&shown->table, member_time(payment, "time"));
@@ -215,18 +213,6 @@ static enum client_exit followers_print(struct shown *shown, const struct uuid *
     return end;
 }
 
-/* Copies the payment's metadata, with spaces for the line breaks and tabs between its tokens. */
-static void metadata_line(const struct value *payment, struct buffer *out)
-{
-    const struct value *metadata = member(payment, "metadata");
-    const struct text text = metadata != NULL                             ? value_source(metadata)
-                             : member_boolean(payment, "metadata_erased") ? TEXT("(erased)")
-                                                                          : TEXT("");
-    for (size_t i = 0; i < text.size; i++) {
-        write_u8(out, (uint8_t)text.data[i] < ' ' ? ' ' : (uint8_t)text.data[i]);
-    }
-}
-
 enum client_exit payment_get_run(struct console *console)
 {
     struct shown shown = {.console = console};
@@ -270,7 +256,7 @@ enum client_exit payment_get_run(struct console *console)
     /* It comes last, so that the lines which scripts read keep their places. */
     struct buffer metadata;
     buffer_init(&metadata, METADATA_BYTES_MAX);
-    metadata_line(reply.result, &metadata);
+    metadata_line(reply.result, false, &metadata);
     end = followers_print(&shown, &id, captured);
     if (end == CLIENT_DONE && metadata.size > 0) {
         (void)fputs("metadata: ", console->out);
@@ -337,26 +323,6 @@ enum client_exit payment_list_run(struct console *console)
 
 /* ---- holds, waiting ------------------------------------------------------------------------ */
 
-static void notes_cells(struct shown *shown, const struct value *payment)
-{
-    char time[ZONE_TIME_BYTES];
-    struct buffer metadata;
-    table_string(&shown->table,
-                 books_time_text(shown->console, member_text(payment, "effective_at"), time));
-    buffer_init(&metadata, METADATA_BYTES_MAX);
-    metadata_line(payment, &metadata);
-    char *escaped = NULL;
-    size_t size = 0;
-    FILE *out = open_memstream(&escaped, &size);
-    if (out != NULL) {
-        escape_json(out, text_in(&metadata));
-        (void)fclose(out);
-    }
-    table_string(&shown->table, escaped != NULL ? escaped : "(out of memory)");
-    free(escaped);
-    buffer_deinit(&metadata);
-}
-
 static void hold_row(void *data, const struct value *hold)
 {
     struct shown *shown = data;
@@ -372,7 +338,10 @@ static void hold_row(void *data, const struct value *hold)
             char approvals[APPROVALS_TEXT_BYTES];
             table_string(&shown->table, approvals_text(hold, approvals));
             table_cell(&shown->table, member_text(hold, "by"));
-            notes_cells(shown, hold);
+            char time[ZONE_TIME_BYTES];
+            table_string(&shown->table,
+                         books_time_text(shown->console, member_text(hold, "effective_at"), time));
+            metadata_cell(&shown->table, hold, false);
         }
     }
 }

@@ -36,34 +36,72 @@ static enum client_exit history_account(struct console *console, struct history 
     return end;
 }
 
+enum { KIND_BYTES_MAX = 32, CHANGE_BYTES = KIND_BYTES_MAX + 2 * AMOUNT_TEXT_BYTES + 16 };
+
+/* What precedes the amount. NULL for a kind of a newer release, which may not move money. */
+static const char *change_sign(const struct value *payment, bool grows)
+{
+    static const struct {
+        const char *kind, *word;
+    } known[] = {{"", NULL},        {"capture", NULL},  {"refund", NULL},      {"expiry", NULL},
+                 {"hold", "held "}, {"raise", "held "}, {"release", "freed "}, {"lower", "freed "}};
+    for (size_t i = 0; i < ARRAY_COUNT(known); i++) {
+        if (text_equal(member_text(payment, "kind"), text_of(known[i].kind))) {
+            return known[i].word != NULL              ? known[i].word
+                   : payment_pending(payment)         ? "held "
+                   : member(payment, "error") != NULL ? "freed " /* after it has waited */
+                   : grows                            ? "+"
+                                                      : "-";
+        }
+    }
+    return NULL;
+}
+
+/* The last leg of a payment with credit is the main account's, and shows the sum of all legs. */
+static void change_cell(struct history *history, const struct value *payment,
+                        const struct value *leg, bool is_debit)
+{
+    const struct text kind = member_text(payment, "kind");
+    const struct value *first = value_first(member(payment, "legs"));
+    const bool is_main =
+        member(payment, "expiring") != NULL && value_next(leg) == NULL &&
+        !text_equal(member_text(first, is_debit ? "debit" : "credit"), text_of(history->account));
+    i128 own = 0;
+    i128 others = 0;
+    for (const struct value *one = first; one != NULL; one = value_next(one)) {
+        i128 minor = 0;
+        (void)i128_parse(member_text(one, "amount"), &minor);
+        *(one == leg ? &own : &others) += minor;
+    }
+    char amount[AMOUNT_TEXT_BYTES];
+    char credit[AMOUNT_TEXT_BYTES];
+    char change[CHANGE_BYTES];
+    const char *sign = change_sign(payment, is_debit == history->debit_normal);
+    amount_format(is_main ? own + others : own, history->scale, amount);
+    amount_format(others, history->scale, credit);
+    if (sign == NULL) {
+        (void)snprintf(change, sizeof(change), "%.*s %s",
+                       kind.size < KIND_BYTES_MAX ? (int)kind.size : KIND_BYTES_MAX, kind.data,
+                       amount);
+    } else if (text_equal(kind, TEXT("raise")) && own + others == 0) {
+        (void)snprintf(change, sizeof(change), "extended");
+    } else if (is_main && text_equal(kind, TEXT("expiry"))) {
+        (void)snprintf(change, sizeof(change), "%s credit expired", credit);
+    } else if (is_main && others != 0) {
+        (void)snprintf(change, sizeof(change), "%s%s (%s credit)", sign, amount, credit);
+    } else {
+        (void)snprintf(change, sizeof(change), "%s%s", sign, amount);
+    }
+    table_string(&history->table, change);
+}
+
 /* One side of a leg, as the account sees it: what it gained or lost, and what it had then. */
 static void history_side(struct history *history, const struct value *payment,
                          const struct value *leg, bool is_debit)
 {
     char text[AMOUNT_TEXT_BYTES];
-    char change[AMOUNT_TEXT_BYTES + 8];
-    const struct text kind = member_text(payment, "kind");
-    const bool refused = member(payment, "error") != NULL; /* after it has waited */
-    const bool holds = text_equal(kind, TEXT("hold")) || text_equal(kind, TEXT("raise"));
-    const bool frees = text_equal(kind, TEXT("release")) || text_equal(kind, TEXT("lower"));
-    const char *sign = holds || payment_pending(payment)   ? "held "
-                       : frees || refused                  ? "freed "
-                       : is_debit == history->debit_normal ? "+"
-                                                           : "-";
-    (void)snprintf(change, sizeof(change), "%s%s", sign,
-                   member_amount(leg, "amount", history->scale, text));
     table_cell(&history->table, member_time(payment, "time"));
-    bool extends = text_equal(kind, TEXT("raise"));
-    for (const struct value *one = value_first(member(payment, "legs")); one != NULL;
-         one = value_next(one)) {
-        extends = extends && text_equal(member_text(one, "amount"), TEXT("0"));
-    }
-    /* An expiry reaches the history of its main account through a leg of 0. */
-    const bool notifies =
-        text_equal(kind, TEXT("expiry")) && text_equal(member_text(leg, "amount"), TEXT("0"));
-    table_string(&history->table, extends                ? "extended"
-                                  : notifies && is_debit ? "credit expired"
-                                                         : change);
+    change_cell(history, payment, leg, is_debit);
     table_string(&history->table, member_amount(leg, is_debit ? "debit_balance" : "credit_balance",
                                                 history->scale, text));
     table_cell(&history->table, member_text(leg, is_debit ? "credit" : "debit"));

@@ -1,5 +1,4 @@
 /* statement ACCOUNT --month 2026-12 */
-#include "base/check.h"
 #include "base/text/amount.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/list.h"
@@ -16,26 +15,30 @@ static const char *const heads[2][2] = {
     {"kind|time (UTC)" HEADS, "kind|time" HEADS},
     {"kind|effective (UTC)|time (UTC)" HEADS, "kind|effective|time" HEADS}};
 
+enum { HEADS_BYTES = 256 };
+
+static const char *const ends[] = {"opening", "closing"};
+
 struct statement {
     struct table table;
     struct zone zone;
     bool zoned;     /* times have an offset */
     bool effective; /* a column with the effective time follows the kind */
+    bool newest_first, with_expiring, with_metadata;
     uint8_t scale;
     char currency[CURRENCY_CODE_BYTES_MAX + 1];
-    char closing[AMOUNT_TEXT_BYTES];
+    char last[AMOUNT_TEXT_BYTES]; /* the balance of the last row */
 };
 
 /* The balance before the first payment, or after the last. */
 static void balance_row(struct statement *statement, const char *kind, const char *balance)
 {
-    const char *const cells[] = {kind, "", "", "", balance, statement->currency,
-                                 "",   "", "", "", "",      ""};
-    for (size_t i = 0; i < ARRAY_COUNT(cells); i++) {
-        table_string(&statement->table, cells[i]);
-        if (i == 0 && statement->effective) {
-            table_string(&statement->table, "");
-        }
+    const uint32_t at = statement->effective ? 5 : 4; /* the column of the balance */
+    for (uint32_t i = 0; i < statement->table.columns; i++) {
+        table_string(&statement->table, i == 0        ? kind
+                                        : i == at     ? balance
+                                        : i == at + 1 ? statement->currency
+                                                      : "");
     }
 }
 
@@ -47,8 +50,9 @@ static void statement_begin(void *data, const struct value *result)
     (void)snprintf(statement->currency, sizeof(statement->currency), "%.*s", (int)currency.size,
                    currency.data);
     statement->scale = (uint8_t)member_integer(result, "scale");
-    (void)member_amount(result, "closing", statement->scale, statement->closing);
-    balance_row(statement, "opening", member_amount(result, "opening", statement->scale, text));
+    const char *first = ends[statement->newest_first];
+    (void)member_amount(result, ends[!statement->newest_first], statement->scale, statement->last);
+    balance_row(statement, first, member_amount(result, first, statement->scale, text));
 }
 
 static void time_cell(struct statement *statement, struct text utc)
@@ -84,12 +88,37 @@ static void statement_line(void *data, const struct value *line)
     table_cell(table, member_text(line, "reference"));
     table_cell(table, member_text(line, "original"));
     table_cell(table, member_text(line, "original_reference"));
+    if (statement->with_expiring) {
+        table_string(table, member_amount(line, "expiring_debits", statement->scale, text));
+        table_string(table, member_amount(line, "expiring_credits", statement->scale, text));
+    }
+    if (statement->with_metadata) {
+        metadata_cell(table, line, false);
+        metadata_cell(table, line, true);
+    }
+}
+
+/* Only the given options are sent, because older nodes reject them. */
+static void options_write(const struct statement *statement, struct json_writer *writer)
+{
+    if (statement->newest_first) {
+        json_field_string(writer, "order", "newest");
+    }
+    if (statement->with_expiring) {
+        json_field_boolean(writer, "with_expiring", true);
+    }
+    if (statement->with_metadata) {
+        json_field_boolean(writer, "with_metadata", true);
+    }
 }
 
 enum client_exit statement_run(struct console *console)
 {
     const char *id = console->args.words[0];
-    struct statement statement = {.effective = args_has(&console->args, "--effective")};
+    struct statement statement = {.effective = args_has(&console->args, "--effective"),
+                                  .newest_first = args_has(&console->args, "--newest-first"),
+                                  .with_expiring = args_has(&console->args, "--with-expiring"),
+                                  .with_metadata = args_has(&console->args, "--with-metadata")};
     struct buffer params;
     if (!account_id_valid(text_of(id))) {
         return console_usage(console, "ACCOUNT %.80s: must be 1-64 of [A-Za-z0-9:._-]", id);
@@ -97,6 +126,7 @@ enum client_exit statement_run(struct console *console)
     buffer_init(&params, MESSAGE_BYTES_MAX);
     struct json_writer writer = json_writer_of(&params);
     json_field_string(&writer, "id", id);
+    options_write(&statement, &writer);
     enum client_exit end = point_option(console, &writer, "--from", "from");
     end = end == CLIENT_DONE ? point_option(console, &writer, "--to", "to") : end;
     end = end == CLIENT_DONE ? books_read(console) : end;
@@ -111,12 +141,16 @@ enum client_exit statement_run(struct console *console)
                                   .begin = statement_begin,
                                   .row = statement_line,
                                   .data = &statement};
-        table_init(&statement.table, heads[statement.effective][statement.zoned]);
+        char all[HEADS_BYTES];
+        (void)snprintf(all, sizeof(all), "%s%s%s", heads[statement.effective][statement.zoned],
+                       statement.with_expiring ? "|>expiring debits|>expiring credits" : "",
+                       statement.with_metadata ? "|metadata|original metadata" : "");
+        table_init(&statement.table, all);
         table_csv(&statement.table,
                   args_has(&console->args, "--csv") && !console->json ? console->out : NULL);
         end = list_run(console, &list);
         if (end == CLIENT_DONE && !console->json) {
-            balance_row(&statement, "closing", statement.closing);
+            balance_row(&statement, ends[!statement.newest_first], statement.last);
             table_print(&statement.table, console->out);
         }
         table_deinit(&statement.table);

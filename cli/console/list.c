@@ -5,6 +5,7 @@
 #include "base/text/amount.h"
 #include "cli/console/escape.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 enum { CURSOR_BYTES_MAX = 256 };
@@ -193,4 +194,33 @@ uint8_t list_leg_cells(struct console *console, struct table *table, const struc
     table_string(table, amount);
     table_cell(table, member_text(leg, "currency"));
     return scale;
+}
+
+void metadata_line(const struct value *payment, bool of_original, struct buffer *out)
+{
+    const char *erased = of_original ? "original_metadata_erased" : "metadata_erased";
+    const struct value *metadata = member(payment, of_original ? "original_metadata" : "metadata");
+    const struct text text = metadata != NULL                  ? value_source(metadata)
+                             : member_boolean(payment, erased) ? TEXT("(erased)")
+                                                               : TEXT("");
+    for (size_t i = 0; i < text.size; i++) {
+        write_u8(out, (uint8_t)text.data[i] < ' ' ? ' ' : (uint8_t)text.data[i]);
+    }
+}
+
+void metadata_cell(struct table *table, const struct value *payment, bool of_original)
+{
+    struct buffer metadata;
+    buffer_init(&metadata, METADATA_BYTES_MAX);
+    metadata_line(payment, of_original, &metadata);
+    char *escaped = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&escaped, &size);
+    if (out != NULL) {
+        escape_json(out, text_in(&metadata));
+        (void)fclose(out);
+    }
+    table_string(table, escaped != NULL ? escaped : "(out of memory)");
+    free(escaped);
+    buffer_deinit(&metadata);
 }

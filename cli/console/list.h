@@ -35,4 +35,9 @@ enum client_exit list_print(struct console *console, const struct list *list, st
 uint8_t list_leg_cells(struct console *console, struct table *table, const struct value *leg,
                        i128 added);
 
+/* Copies `metadata` or `original_metadata`, with spaces for the line breaks and tabs in it. */
+void metadata_line(const struct value *payment, bool of_original, struct buffer *out);
+/* Adds the same as a cell. */
+void metadata_cell(struct table *table, const struct value *payment, bool of_original);
+
 #endif

@@ -66,7 +66,7 @@ CROSS JOIN LATERAL (
                 LATERAL (SELECT (part->>'amount')::numeric AS amount) given,
                 LATERAL (SELECT CASE WHEN kind IN ('hold', 'raise') THEN amount
                     WHEN kind = 'release' THEN 0 ELSE -amount END AS change) signed
-            WHERE kind <> 'refund'
+            WHERE kind IN ('hold', 'raise', 'lower', 'capture', 'release')
             WINDOW so_far AS (PARTITION BY number ORDER BY seq)) steps
         GROUP BY number) sums) leg
 WHERE hold.type = 'payment.held'"""

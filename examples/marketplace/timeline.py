@@ -15,10 +15,11 @@ CREATE TABLE IF NOT EXISTS cursors (id PRIMARY KEY, cursor TEXT);
 """
 
 
-def describe(client: Client, event: Event) -> tuple[int, str] | None:
+def describe(event: Event) -> tuple[int, str] | None:
     """The order number and its new line, or None if the event does not belong in a timeline."""
     if event["type"] == "payment.posted":
-        text = "refunded" if event.get("kind") == "refund" else "paid"
+        kind = event.get("kind", "payment")
+        text = {"payment": "paid", "capture": "paid", "refund": "refunded"}.get(kind, kind)
     elif event["type"] == "payment.held":
         text = "reserved"
     elif event["type"] == "payment.expired":
@@ -27,9 +28,7 @@ def describe(client: Client, event: Event) -> tuple[int, str] | None:
         text = f"declined: {event['error']['data']['code']}"
     else:
         return None
-    # An expiry has the id of its hold, but not its reference.
-    payment = client.payment.get(id=event["id"]) if text == "expired" else event
-    order = re.match(r"order (\d+)", payment.get("reference", ""))
+    order = re.match(r"order (\d+)", event.get("reference", event.get("original_reference", "")))
     return (int(order[1]), text) if order else None
 
 
@@ -47,7 +46,7 @@ class Timeline:
         for page in events.pages():
             with self._database:  # one transaction
                 for event in page["events"]:
-                    if line := describe(self._client, event):
+                    if line := describe(event):
                         self._database.execute("INSERT INTO timeline VALUES (?, ?, ?)",
                                                (event["seq"], *line))
                 self._database.execute("REPLACE INTO cursors VALUES (1, ?)", (page["cursor"],))

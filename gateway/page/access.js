@@ -42,7 +42,8 @@ const usersList = (me, signal) => paged('user.list', {}, signal, {
   rows: ({ users, time }) => users.map((user) => [
     make('span', '', idText(user.id), ' ', user.frozen && badge('frozen'),
       user.maker && make('small', '', 'delegated by ', idText(user.maker))),
-    make('span', '', user.role, user.may && make('small', 'wrap', `may ${user.may.join(', ')}`)),
+    make('span', '', user.role, user.may && make('small', 'wrap', `may ${user.may.join(', ')}`),
+      user.may?.includes('rate') && make('small', 'wrap', 'sets its delegates\u2019 rate limits')),
     hasAllAccounts(user) ? 'all' : stacked(user.accounts.map(patternLink)),
     user.rate ? `${user.rate} per second` : 'none',
     user.keys.length === 0 ? 'none' : stacked(user.keys.map(({ number, until }) =>

@@ -8,9 +8,10 @@ import { chart } from './chart.js'
 import { downloadBar, statementCsv } from './csv.js'
 import { badge, facts, folded, heading, link, make, metadata, paged, part, update } from './dom.js'
 import { decimal, grouped, limitText, moment, money } from './format.js'
-import { holds, onlyExtends, paymentName, pending, refusals, statusOf } from './payments.js'
+import { holds, isKnown, onlyExtends, paymentName, pending, refusals,
+  statusOf } from './payments.js'
 import { prefixSums } from './sums.js'
-/** @import { Account, AccountUpdate, Child, Payment, Route } from './types.js' */
+/** @import { Account, AccountUpdate, Child, Payment, Results, Route } from './types.js' */
 /** @typedef {{ id: string, from?: string, to?: string }} Period */
 
 const BALANCE_SAMPLES = 40 // fewer than the burst of the lowest rate limit
@@ -83,12 +84,33 @@ async function balanceChart(account, period, zone) {
   return [figure]
 }
 
+/** The part of an amount that is not in the balance. @param {bigint} credit @param {Account} of */
+const creditPart = (credit, of) => credit > 0n
+  && make('small', '', `of which ${money(credit, of)} credit`)
+
+/** @param {Account} account @param {string} own */
+function statementAmount(account, own, credit = '0') {
+  const all = BigInt(own) + BigInt(credit)
+  return all > 0n && make('span', '', money(all, account), creditPart(BigInt(credit), account))
+}
+
+/** @param {Results['account.statement']['lines'][0]} line */
+function lineMetadata(line) {
+  const original = metadata({ metadata: line.original_metadata,
+    metadata_erased: line.original_metadata_erased })
+  return make('div', 'wrap', metadata(line), original && make('small', '', 'Of the original'),
+    original)
+}
+
 /** @param {Account} account @param {Period} period @param {Route} route */
 async function statement(account, period, { query, signal }) {
   const [zone, effective] = [zoneOf(query), byEffective(query)]
   const before = period.to ?? END_OF_TIME
-  const params = !effective ? period
-    : { id: period.id, effective_from: period.from, effective_before: before, stale: null }
+  const params = { ...!effective ? period
+    : { id: period.id, effective_from: period.from, effective_before: before, stale: null },
+  ...query.get('order') === 'newest' && { order: 'newest' },
+  ...account.expiring !== undefined && !query.get('cash') && { with_expiring: true } }
+  const notes = Boolean(query.get('metadata')) && { with_metadata: true }
   const state = effective && await periodState(before, zone)
   const { opening, closing } = await read('account.statement', { ...params, limit: 1 })
   const name = ['statement', account.id, query.get('from'), query.get('to'),
@@ -97,16 +119,27 @@ async function statement(account, period, { query, signal }) {
     ...downloadBar(facts('figures', { 'Opening balance': money(opening, account),
       'Closing balance': money(closing, account) }), name, signal,
     (progress) => statementCsv(params, zone, signal, progress)),
-    paged('account.statement', params, signal, {
+    paged('account.statement', { ...params, ...notes }, signal, {
       heads: `Payment|With|>Debit|>Credit|=Balance|>${effective ? 'Effective|>Posted' : 'Time'} (${
         zone})`,
       empty: 'No money moved in this period.',
-      rows: (page) => page.lines.map((line) => [paymentName({ ...line, id: line.payment }),
+      rows: (page) => page.lines.map((line) => [
+        make('div', '', paymentName({ ...line, id: line.payment }), notes && lineMetadata(line)),
         line.counterpart ? statementLink(line.counterpart, query) : 'several accounts',
-        ...[line.debits, line.credits].map((one) => one !== '0' && money(one, account)),
+        statementAmount(account, line.debits, line.expiring_debits),
+        statementAmount(account, line.credits, line.expiring_credits),
         money(line.posted, account), ...[...effective ? [line.effective_at] : [], line.time]
           .map((time) => time && moment(zoned(time, zone)))]) })]
 }
+
+/** @param {Account} account @param {URLSearchParams} query
+ * @param {ReturnType<typeof addresses>} address */
+const statementChoices = (account, query, address) => make('div', 'switches',
+  timeSwitch(query, address),
+  choices('Order', query, address, { Oldest: { order: '' }, Newest: { order: 'newest' } }),
+  account.expiring !== undefined && choices('Expiring credit', query, address,
+    { 'With credit': { cash: '' }, 'Cash only': { cash: '1' } }),
+  choices('Metadata', query, address, { Brief: { metadata: '' }, Metadata: { metadata: '1' } }))
 
 /** What all legs of a payment together do to the account.
  * @param {Account} account @param {Payment} one @param {string} zone */
@@ -115,16 +148,22 @@ function activityRow(account, one, zone) {
   const moving = legs.filter((leg) => leg.amount !== '0')
   const others = [...new Set((moving.length > 0 ? moving : legs)
     .map((leg) => leg.debit === account.id ? leg.credit : leg.debit))]
+  // In a payment with credit, only the last leg names the main account.
+  const isMain = one.expiring !== undefined && legs[0] === one.legs.at(-1)
+  const credit = one.legs.slice(0, isMain ? -1 : 0)
+    .reduce((sum, leg) => sum + BigInt(leg.amount), 0n)
   const net = legs.reduce((sum, leg) =>
-    sum + BigInt(leg.amount) * (leg[account.normal] === account.id ? 1n : -1n), 0n)
+    sum + (BigInt(leg.amount) + credit) * (leg[account.normal] === account.id ? 1n : -1n), 0n)
   const reserves = one.kind === 'hold' || one.kind === 'raise' || one.status === 'pending'
   const frees = one.kind === 'release' || one.kind === 'lower' || one.status === 'refused'
-  const [sign, look] = reserves ? ['held ', 'soft'] : frees ? ['freed ', 'soft']
-    : net > 0n ? ['+', 'good'] : [net < 0n ? '\u2212' : '', '']
+  const [sign, look] = !isKnown(one) ? [`${one.kind} `, 'soft']
+    : reserves ? ['held ', 'soft'] : frees ? ['freed ', 'soft']
+      : net > 0n ? ['+', 'good'] : [net < 0n ? '\u2212' : '', '']
   const last = legs.at(-1)
   return [paymentName(one), statusOf(one), make('span', '', others[0] && link('account', others[0]),
     others.length > 1 && make('span', 'soft', `\u00a0+${others.length - 1}`)),
-  !onlyExtends(one) && make('span', look, sign + money(net < 0n ? -net : net, account)),
+  !onlyExtends(one) && make('span', look, sign + money(net < 0n ? -net : net, account),
+    creditPart(credit, account)),
   money(last?.debit === account.id ? last.debit_balance : last?.credit_balance, account),
   moment(zoned(one.time, zone))]
 }
@@ -224,8 +263,8 @@ export async function accountView(route) {
       signal, { heads: `Payment|Status|With|=Change|>Balance|>Time (${zone})`,
         empty: 'No payments in this period.',
         rows: (page) => page.payments.map((one) => activityRow(account, one, zone)) })],
-    statement: async () =>
-      [timeSwitch(query, address), part(async () => statement(account, period(), route))],
+    statement: async () => [statementChoices(account, query, address),
+      part(async () => statement(account, period(), route))],
     ...account.expiring !== undefined && { credit: async () => [creditOf(account, zone, signal)] },
     holds: async () => [holds(signal, id)],
     approvals: async () => [pending(signal, id)],

@@ -48,6 +48,7 @@ async function call(method, params) {
     const { status, text } = await request('/v1', body)
     if (!text.startsWith('{')) throw new Error(`HTTP status ${status}. ${text.slice(0, 200)}`)
     const showsMetadata = method.endsWith('.get') || Reflect.get(params, 'status') === 'pending'
+      || Reflect.get(params, 'with_metadata')
     const { result, error } = JSON.parse(text, showsMetadata ? exact : undefined)
     if (!error) return result
     if (error.data.code !== 'overloaded' || attempt === ATTEMPTS_MAX) {

@@ -110,11 +110,12 @@ export const timeSwitch = (query, address) => choices('Date payments by', query,
  * report without `stale`, so that the report is no older than the close.
  * @param {string} before the end of the period @param {string} zone */
 export async function periodState(before, zone) {
-  const closed = (await read('period.get', {})).closed_before
+  const { closed_before: closed, date_expiries: dated } = await read('period.get', {})
   if (closed && Date.parse(closed) >= Date.parse(before)) {
     return make('p', 'alert good', 'This period is closed.')
   }
   return make('p', 'alert warn', 'This period is still open, so late payments can change these '
     + 'figures.', closed && ` The books are closed before ${zoned(closed, zone).slice(0, 16)
-    .replace('T', ' ')} ${zone}.`)
+    .replace('T', ' ')} ${zone}.`, dated && ' Expiries are dated at the end of their credit, and '
+    + 'the period cannot be closed until they have posted.')
 }

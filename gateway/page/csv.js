@@ -39,17 +39,22 @@ async function csvLines(method, params, signal, progress, rowsOf) {
  * @param {AbortSignal} signal @param {Progress} progress */
 export async function statementCsv(params, zone, signal, progress) {
   const [effective, utc] = ['effective_before' in params, zone === 'UTC' ? ' (UTC)' : '']
+  const credit = 'with_expiring' in params
   const { parts, page } = await csvLines('account.statement', params, signal, progress,
     ({ lines, currency, scale }) => lines.map((line) => [line.kind ?? 'payment',
       ...line.effective_at ? [zoned(line.effective_at, zone)] : [], zoned(line.time, zone),
       ...[line.debits, line.credits, line.posted].map((one) => decimal(one, scale)), currency,
       cell(line.counterpart), line.seq, line.payment, cell(line.reference), line.original,
-      cell(line.original_reference)]))
+      cell(line.original_reference), ...[line.expiring_debits, line.expiring_credits]
+        .flatMap((one) => one === undefined ? [] : [decimal(one, scale)])]))
   const balance = (/** @type {'opening' | 'closing'} */ kind) =>
-    `${kind}${effective ? ',' : ''},,,,${decimal(page[kind], page.scale)},${page.currency},,,,,,\n`
+    `${kind}${effective ? ',' : ''},,,,${decimal(page[kind], page.scale)},${page.currency},,,,,,${
+      credit ? ',,' : ''}\n`
+  const [first, last] = 'order' in params ? [balance('closing'), balance('opening')]
+    : [balance('opening'), balance('closing')]
   return [`kind,${effective ? `effective${utc},` : ''}time${utc},debits,credits,balance,currency,`
-    + 'with,seq,payment,reference,original,original reference\n', balance('opening'), ...parts,
-  balance('closing')]
+    + 'with,seq,payment,reference,original,original reference'
+    + `${credit ? ',expiring debits,expiring credits' : ''}\n`, first, ...parts, last]
 }
 
 /** @param {object} params of `account.list` @param {AbortSignal} signal

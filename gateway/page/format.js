@@ -45,11 +45,11 @@ export function scaleOf({ currency }) {
   return scale
 }
 
-/** Reads an amount that a person typed. A comma is an error, because it has two meanings.
- * @param {string} text @param {{ currency?: string }} of */
+/** Reads an amount that a person typed, with a decimal point or comma. A comma that could separate
+ * thousands is an error. @param {string} text @param {{ currency?: string }} of */
 export function minorUnits(text, of) {
-  const [scale, [, whole, fraction = '']] = [scaleOf(of), /^(\d+)(?:\.(\d+))?$/.exec(text) ?? []]
-  if (!whole || fraction.length > scale) {
+  const [scale, [, whole, fraction = '']] = [scaleOf(of), /^(\d+)(?:[.,](\d+))?$/.exec(text) ?? []]
+  if (!whole || fraction.length > scale || /^[1-9]\d*,\d{3}$/.test(text)) {
     const example = decimal(12n * 10n ** BigInt(scale), scale)
     throw new Error(`An amount in ${of.currency} must look like ${example}.`)
   }

@@ -5,7 +5,7 @@ import { addresses, choices, dateInput, dayOf, midnight, zoned, zoneOf,
   zoneSelect } from './calendar.js'
 import { folded, heading, idText, make, paged, part, section } from './dom.js'
 import { capital, moment } from './format.js'
-import { LATEST_OWNER, nameOrder, paymentRow, paymentRows } from './payments.js'
+import { LATEST_OWNER, paymentRow, paymentRows } from './payments.js'
 /** @import { Child, Payment, Route } from './types.js' */
 /** @typedef {Record<'account' | 'reference' | 'status' | 'sender' | 'from' | 'to' | 'zone',
  *   string>} Filter */
@@ -34,9 +34,7 @@ function eventTypes({ status, sender }) {
  * @param {Filter} filter @param {Payment} event */
 async function paymentOf({ sender }, event) {
   if (event.status !== 'held' && event.status !== 'pending') {
-    if (sender && event.pending_seq) return []
-    await nameOrder(event)
-    return [event]
+    return sender && event.pending_seq ? [] : [event]
   }
   const now = await read('payment.get', { id: event.id })
   return event.status === 'pending' && now.status !== 'pending' && !sender ? []

@@ -5,8 +5,8 @@ import { effectiveFact, loadBooks } from './books.js'
 import { facts, failure, heading, link, make, metadata, note, paged, part, section,
   table } from './dom.js'
 import { capital, learnScales, moment, money, reason, total } from './format.js'
-import { PAYMENT_HEADS, amountOf, approvalsOf, kindOf, onlyExtends, passesThrough, paymentRow,
-  paymentRows, statusOf, stillHeld } from './payments.js'
+import { EFFECTS, PAYMENT_HEADS, amountOf, approvalsOf, isKnown, onlyExtends, passesThrough,
+  paymentRow, paymentRows, statusOf, stillHeld, titleOf } from './payments.js'
 import { reversals } from './refund.js'
 /** @import { Payment, Route } from './types.js' */
 
@@ -26,16 +26,15 @@ function outcome(payment) {
     case 'raised': return `${onlyExtends(payment) ? 'Extended' : 'Raised'} the hold at ${at}. `
       + `It was then due to expire at ${end}.`
     default: return payment.kind === 'release' ? `Released the hold at ${at}.`
-      : `Held at ${at}, then ${payment.status}.`
+      : payment.kind === 'hold' ? `Held at ${at}, then ${payment.status}.`
+        : `${capital(payment.status)} at ${at}.`
   }
 }
 
 /** The amount, and what it is. @param {Payment} payment */
 function headline(payment) {
   const what = ['refused', 'pending'].includes(payment.status) ? 'requested'
-    : !payment.kind ? 'paid' : { hold: 'originally held', capture: 'captured', refund: 'refunded',
-      release: 'freed', lower: 'freed', raise: 'added to the hold', expiry: 'expired',
-    }[payment.kind]
+    : !payment.kind ? 'paid' : isKnown(payment) ? EFFECTS[payment.kind] : payment.kind
   return !amountOf(payment) ? 'No amount' : make('span', '', capital(amountOf(payment)),
     make('span', 'what', ` ${what}`,
       passesThrough(payment) && `, as the sum of ${payment.legs.length} legs`))
@@ -64,8 +63,8 @@ function orderFigures({ kind, status, legs }, captures, complete) {
   const plus = (one, other, sign = 1n) => one.map((amount, index) => amount + sign * other[index])
   const sum = (/** @type {bigint[]} */ amounts) => total(legs, (_, index) => amounts[index])
   if (kind !== 'hold') {
-    return status === 'posted' && kind !== 'refund' && facts('figures', { Paid: total(legs),
-      Refunded: sum(column('refunded')),
+    return status === 'posted' && (!kind || kind === 'capture') && facts('figures', {
+      Paid: total(legs), Refunded: sum(column('refunded')),
       Net: sum(plus(column('amount'), column('refunded'), -1n)) })
   }
   const [held, captured] = [plus(column('amount'), column('raised')), column('captured')]
@@ -126,7 +125,7 @@ export async function paymentView({ id, signal }) {
   const balance = (/** @type {string | undefined} */ amount, /** @type {object} */ leg) =>
     money(amount, leg) || (!payment.error && make('span', 'soft', 'not visible'))
   const isPending = payment.status === 'pending'
-  return [make('p', 'kind', capital(kindOf(payment) ?? 'payment'),
+  return [make('p', 'kind', titleOf(payment),
     reference && ' \u00b7 ', reference && make('bdi', '', reference)),
   heading(headline(payment), statusOf(payment), isPending ? (await decisions(signal))(payment)
     : await reversals(payment, signal).catch(failure)),

@@ -5,7 +5,7 @@ import { watch } from './cluster.js'
 import { badge, failure, heading, make, note, paged, section, table, update } from './dom.js'
 import { followPayments } from './feed.js'
 import { grouped, money } from './format.js'
-import { PAYMENT_HEADS, nameOrder, paymentRows } from './payments.js'
+import { PAYMENT_HEADS, paymentRows } from './payments.js'
 import { volumeSection } from './volume.js'
 /** @import { Results, Route } from './types.js' */
 
@@ -49,7 +49,6 @@ function newestPayments(signal) {
       const { events } = feed
       update(state, paused() ? badge('Paused') : badge(feed.state, feed.state.split(' ')[0]))
       if (paused() || !events || events === shown) continue
-      await Promise.all(events.map(nameOrder))
       await paymentRows(events).then((rows) => {
         if (paused()) return
         update(list, rows.length > 0 ? table(PAYMENT_HEADS, rows)

@@ -1,6 +1,5 @@
 // Lists of payments.
 import { decisions } from './actions.js'
-import { read, session } from './api.js'
 import { effectiveLine, loadBooks } from './books.js'
 import { badge, link, make, paged } from './dom.js'
 import { capital, learnScales, moment, money, reason, total } from './format.js'
@@ -13,8 +12,15 @@ export const LATEST_OWNER = 'Only the latest payment with each reference is list
 /** Whether it is a raise that added no money. @param {Partial<Payment>} payment */
 export const onlyExtends = ({ status, legs = [] }) =>
   status === 'raised' && legs.every((leg) => leg.amount === '0')
-export const kindOf = (/** @type {Partial<Payment>} */ one) =>
+const kindOf = (/** @type {Partial<Payment>} */ one) =>
   onlyExtends(one) ? 'extension' : one.kind === 'lower' ? 'reduction' : one.kind
+export const titleOf = (/** @type {Partial<Payment>} */ one) =>
+  capital(`${one.force ? 'forced ' : ''}${kindOf(one) ?? 'payment'}`)
+/** What each kind does with its amount. */
+export const EFFECTS = { hold: 'originally held', capture: 'captured', refund: 'refunded',
+  release: 'freed', lower: 'freed', raise: 'added to the hold', expiry: 'expired' }
+/** A tab that stays open during an upgrade can meet a newer kind. @param {Partial<Payment>} one */
+export const isKnown = ({ kind }) => !kind || Object.hasOwn(EFFECTS, kind)
 /** A refusal that is not recorded leaves the id free. @param {Payment} one */
 export const statusOf = (one) => one.error?.data.recorded === false
   ? make('span', '', badge('aborted', 'warn'), make('small', '', 'may have posted since'))
@@ -25,25 +31,16 @@ export const statusOf = (one) => one.error?.data.recorded === false
 export function paymentName(one) {
   const [{ id, reference, original, original_reference: order }, kind] = [one, kindOf(one)]
   if (kind === 'expiry') return link('payment', id, 'Expiry of credit')
-  if (!original || !kind) return link('payment', id, reference)
-  const origin = [' of ', link('payment', original, order)]
-  return make('span', '', link('payment', id, reference ?? capital(kind)),
-    ...reference ? [make('small', '', capital(kind), ...origin)] : origin)
+  if (!original && !one.force && isKnown(one)) return link('payment', id, reference)
+  const origin = original ? [' of ', link('payment', original, order)] : []
+  return make('span', '', link('payment', id, reference ?? titleOf(one)),
+    ...reference ? [make('small', '', titleOf(one), ...origin)] : origin)
 }
 
 export const heldOf = (/** @type {Payment['legs'][0]} */ leg) => BigInt(leg.amount)
   + BigInt(leg.raised ?? 0) + BigInt(leg.excess ?? 0) - BigInt(leg.captured ?? 0)
   - BigInt(leg.lowered ?? 0)
 export const stillHeld = (/** @type {Payment} */ { legs }) => total(legs, heldOf)
-
-/** An event lacks the reference of its original, so this reads it, once. A restricted user may have
- * too low a rate limit for that, and sees the original's id. @param {Payment} event */
-export async function nameOrder(event) {
-  if (!session.full || !event.original || 'original_reference' in event) return
-  const payment = await read('payment.get', { id: event.id }).catch(() => null)
-  event.original_reference = event.id === event.original // an expiry has the id of its hold
-    ? payment?.reference : payment?.original_reference
-}
 
 /** The amount of a payment. The legs of a sweep that was refused at once hold only ceilings, and a
  * refused request for all that is left has no amount. @param {Payment} payment */

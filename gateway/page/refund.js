@@ -134,10 +134,24 @@ function divide(amount, left, inProportion) {
   return shares
 }
 
+/** The sum in each currency of the legs that the dialog offers.
+ * @param {Payment['legs']} legs @param {boolean[]} offered @param {(bigint | string)[]} amounts */
+const offeredTotal = (legs, offered, amounts) => total(legs
+  .map((leg, index) => ({ ...leg, amount: `${amounts[index]}` })).filter((_, at) => offered[at]))
+
+/** Names the money that stays with its payees, such as the other half of an exchange.
+ * @param {Payment['legs']} legs @param {bigint[]} staying */
+const stayingLegs = (legs, staying) => staying.some(Boolean)
+  && make('div', { id: 'staying', className: 'alert warn' },
+    make('p', '', 'You cannot refund these legs here, so they stay paid:'),
+    ...legs.map((leg, index) => staying[index] > 0n && make('p', '', `${leg.credit} keeps `,
+      make('strong', '', money(staying[index], leg)), ` from ${leg.debit}.`)))
+
 /** A field for each leg, and one for the total where the ledger can divide one. All start empty.
  * `amounts` throws unless they hold a valid refund. @param {Payment['legs']} legs
- * @param {bigint[]} left @param {Map<string, string | false>} warnings by payer */
-function refundForm(legs, left, warnings) {
+ * @param {bigint[]} left @param {Map<string, string | false>} warnings by payer
+ * @param {boolean[]} allowed */
+function refundForm(legs, left, warnings, allowed) {
   const field = (/** @type {string} */ id, /** @type {string} */ ariaLabel) =>
     make('input', { id, ariaLabel, inputMode: 'decimal', autocomplete: 'off', maxLength: 60 })
   const open = [...legs.keys()].filter((index) => left[index] > 0n)
@@ -166,8 +180,9 @@ function refundForm(legs, left, warnings) {
         fields[index].value = amount ? decimal(amount, scaleOf(legs[index])) : ''
       })
       const values = amounts()
-      update(outcome, make('strong', '', `This refunds ${total(legs, (_, at) => values[at])}`),
-        `, and leaves ${total(legs, (_, at) => left[at] - values[at])} to refund.`)
+      update(outcome, make('strong', '', `This refunds ${offeredTotal(legs, allowed, values)}`),
+        `, and leaves ${offeredTotal(legs, allowed, left.map((one, at) => one - values[at]))} `,
+        allowed.every(Boolean) ? 'to refund.' : 'that you may refund.')
     } catch (error) {
       update(outcome, make('span', 'warn', /** @type {Error} */ (error).message))
     }
@@ -233,8 +248,9 @@ function refund(payment, target, allowed) {
       const state = await refundState(payment, taken)
       const { refunds, refunded, left } = state
       const mine = left.map((amount, index) => allowed[index] ? amount : 0n)
-      if (!mine.some(Boolean)) throw new Error('Nothing is left to refund.')
-      const form = refundForm(payment.legs, mine, await expiryWarnings(state.order))
+      const scope = allowed.every(Boolean) ? '' : ' on the legs that you may refund'
+      if (!mine.some(Boolean)) throw new Error(`Nothing is left to refund${scope}.`)
+      const form = refundForm(payment.legs, mine, await expiryWarnings(state.order), allowed)
       const further = make('input', { id: 'further', type: 'checkbox' })
       const hasRefund = refunds.length > 0 || refunded.some(Boolean)
       const needsTick = hasRefund || state.isCut
@@ -257,8 +273,9 @@ function refund(payment, target, allowed) {
             + 'meantime. Close this dialog, and look at the payment again.')
         }
       }
-      return [make('p', '', make('strong', '', total(payment.legs, (_, index) => mine[index])),
-        ` is left to refund${allowed.every(Boolean) ? '' : ' on the legs that you may refund'}.`),
+      return [make('p', '', make('strong', '', offeredTotal(payment.legs, allowed, mine)),
+        ` is left to refund${scope}.`),
+      stayingLegs(payment.legs, left.map((amount, index) => amount - mine[index])),
       needsTick && earlierRefunds(state, further), ...form.elements]
     },
     validate: () => request(),
@@ -266,7 +283,7 @@ function refund(payment, target, allowed) {
       const params = request()
       await checkUnchanged(params.id)
       const { status, replayed } = await sendOnce(params, payment, 'refunded')
-      const amount = total(payment.legs, (_, index) => BigInt(params.amounts[index]))
+      const amount = offeredTotal(payment.legs, allowed, params.amounts)
       return status === 'pending' ? `The refund of ${amount} is waiting for approval.`
         : replayed ? `The refund of ${amount} was already made. It was paid only once.`
           : `Refunded ${amount}.`

@@ -145,7 +145,7 @@ async def credit_is_granted_spent_and_expires(run):
     rows = tool("account", "list", "--main", "carol", "--csv").split()
     assert [row.split(",")[0] for row in rows[-2:]] == ["gift", "pack"], rows
     assert rows[-1].endswith(",2200-02-28T22:00:00,shop:*,customer:7"), rows
-    assert "credit expired 500.00" in tool("history", "carol")
+    assert "18.00 credit expired 500.00" in tool("history", "carol")
     assert "expiry" in tool("statement", "gift") and "-18.00 0.00" in tool("history", "gift")
 
 
@@ -170,7 +170,7 @@ async def the_console_shows_credit_and_changed_holds(run):
 
         await sees("Reduction of", "lowered", "Expiry of credit")
         await visit("account/carol", "Expiring credit 13.00 EUR", "2200-02-01 00:00:00",
-                    "Expiry of credit", "freed 0.00 EUR")
+                    "Expiry of credit", "freed 2.00 EUR of which 2.00 EUR credit")
         await show.click("#tab-credit")
         await sees("gift shop:* customer:7 7.00 EUR 13.00 EUR 2200-02-01 00:00:00")
         await visit("account/gift", "Credit of carol for payments to shop:* until 2200-02-01",

@@ -60,7 +60,7 @@ async def a_refund_is_paid_once_whatever_is_repeated(run):
         await switch_user(other, "ann")
         await open_refund(show, "100.00 EUR")
         for text, error in (("", "Enter the amount"), ("0.00", "Enter the amount"),
-                            ("1,00", "must look like 12.00"), ("-1", "must look"),
+                            ("1,000", "must look like 12.00"), ("-1", "must look"),
                             ("1e2", "must look"), ("0.001", "must look"), (" ", "Enter the amount"),
                             ("100.01", "Only 100.00")):
             await fill(show, "amount", text)
