@@ -119,6 +119,10 @@ SELECT relname, obj_description(oid, 'pg_class'),
     WHERE relnamespace = %(schema)s::regnamespace
 UNION ALL SELECT proname, obj_description(oid, 'pg_proc'), '{}' FROM pg_proc
     WHERE pronamespace = %(schema)s::regnamespace"""
+# CREATE OR REPLACE VIEW resets these options, and with them row security for the view's readers.
+VIEW_OPTIONS = """
+SELECT string_agg(format('%%I = %%L', option_name, option_value), ', ')
+FROM pg_class, pg_options_to_table(reloptions) WHERE oid = to_regclass(%s)"""
 AS_OWNER = "Run the program once as the owner of the schema and its tables"
 
 
@@ -141,10 +145,12 @@ def bring_up_to_date(connection: psycopg.Connection[Any], schema: str, owned: bo
         qualified = f"{schema}.{name}"
         try:
             with connection.transaction():
+                [(options,)] = connection.execute(VIEW_OPTIONS, [qualified]).fetchall()
                 connection.execute(
                     f"SET LOCAL statement_timeout = 0; "  # an index of a large copy takes minutes
                     f"CREATE {'OR REPLACE ' * (name in outdated)}{kind} "
                     f"{name if kind == 'INDEX' else qualified} "
+                    f"{f'WITH ({options}) ' if options else ''}"
                     f"{definition.replace('{0}', schema)}; "
                     f"COMMENT ON {kind} {qualified} IS '{MARK}'")
             outdated.discard(name)

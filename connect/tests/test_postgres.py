@@ -113,12 +113,12 @@ class Full(Case):
         pay(self.client, amount=300)
         self.client.period.set(date_expiries=True)
         self.client.account.open(id="plan", currency="EUR", main="shop", pays="*",
-                                 expires_at="2200-01-01T00:00:00Z", expires_to="ann")
+                                 expires_at="2150-01-01T00:00:00Z", expires_to="ann")
         self.client.pay(id=new_id(), debit="bank", credit="plan", amount=4000)
-        self.client.cluster.clock(advance_to="2200-01-02T00:00:00Z")
+        self.client.cluster.clock(advance_to="2150-01-02T00:00:00Z")
         copier = self.copier()
         self.catch_up()
-        for before, posted in (("2021-01-01T00:00:00Z", 1), ("2200-01-01T00:00:00Z", 4321)):
+        for before, posted in (("2021-01-01T00:00:00Z", 1), ("2150-01-01T00:00:00Z", 4321)):
             self.assertEqual(self.client.account.get(id="ann", effective_before=before)["posted"],
                              posted)
             self.assertEqual(self.query("SELECT sum(amount) FROM payledger.effective_entries "
@@ -178,7 +178,13 @@ class Full(Case):
         clerk = self.start("postgres", f"{self.server.conninfo} user=clerk")
         clerk.wait_log("holds is from an earlier release")
         clerk.stop()
+        self.query("ALTER VIEW payledger.holds SET (security_invoker, security_barrier); "
+                   "COMMENT ON COLUMN payledger.holds.seq IS 'mine'; "
+                   "ALTER TABLE payledger.events ENABLE ROW LEVEL SECURITY")
         self.assertNotIn("earlier release", self.copier().log())
+        self.assertEqual(self.query("SELECT reloptions, col_description(oid, 2) FROM pg_class "
+                                    "WHERE oid = 'payledger.holds'::regclass"),
+                         [(["security_invoker=true", "security_barrier=true"], "mine")])
         self.check_holds()
         self.assertEqual(self.query("SELECT has_table_privilege('clerk', 'payledger.holds', "
                                     "'SELECT'), * FROM payledger.mine"), [(True, 30)])
