@@ -7,6 +7,7 @@
 #include "base/net/acceptor.h"
 #include "base/net/stream.h"
 #include "base/system/clock.h"
+#include "base/system/process.h"
 #include "gateway/http/http.h"
 
 #include <errno.h>
@@ -171,6 +172,7 @@ static void on_wake(uv_async_t *wake)
 
 static void *probe_run(void *argument)
 {
+    process_thread_name("probe");
     struct probe *probe = argument;
     (void)uv_run(&probe->loop, UV_RUN_DEFAULT);
     on_deadline(&probe->deadline);

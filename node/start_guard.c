@@ -3,6 +3,7 @@
 
 #include "base/limits.h"
 #include "base/system/log.h"
+#include "base/system/process.h"
 
 #include <signal.h>
 #include <unistd.h>
@@ -39,6 +40,7 @@ static void on_end(uv_async_t *handle)
 
 static void *guard_run(void *loop)
 {
+    process_thread_name("start-guard");
     (void)uv_run(loop, UV_RUN_DEFAULT);
     return NULL;
 }

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/system/log_line.h"
 #include "base/system/metrics.h"
+#include "base/system/process.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -169,6 +170,7 @@ static void lines_write(struct lines *lines)
 
 static void *writer_run(void *data)
 {
+    process_thread_name("log");
     (void)data;
     for (;;) {
         pthread_mutex_lock(&out.lock);

@@ -10,11 +10,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
+
+void process_thread_name(const char *name)
+{
+    if (gettid() != getpid()) {
+        (void)prctl(PR_SET_NAME, name);
+    }
+}
 
 uint64_t process_thread_preemptions(void)
 {

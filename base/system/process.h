@@ -12,6 +12,10 @@ uint64_t process_cpu_us(void);
 /* How often the calling thread has lost its processor to another one while it had work. */
 uint64_t process_thread_preemptions(void);
 
+/* Names the calling thread for `top -H`, with at most 15 bytes. The main thread keeps its name,
+ * which is also that of the process. */
+void process_thread_name(const char *name);
+
 struct process_memory {
     uint64_t resident_bytes;
     uint64_t file_bytes; /* of them: pages of files, which the kernel can take back */

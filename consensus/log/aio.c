@@ -6,6 +6,7 @@
 #include "consensus/log/aio.h"
 
 #include "base/check.h"
+#include "base/system/process.h"
 
 #include <dlfcn.h>
 #include <pthread.h>
@@ -62,6 +63,7 @@ void aio_closing_end(void)
 
 static void *destroy_run(void *context)
 {
+    process_thread_name("close");
     (void)next_syscall()(SYS_io_destroy, context); /* libraft ignores the result too */
     atomic_fetch_sub(&threads, 1);
     return NULL;

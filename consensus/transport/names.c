@@ -2,6 +2,7 @@
 #include "consensus/transport/names.h"
 
 #include "base/check.h"
+#include "base/system/process.h"
 
 #include <netdb.h>
 #include <pthread.h>
@@ -28,6 +29,7 @@ static void lookup_release(struct lookup *lookup)
 
 static void *lookup_run(void *data)
 {
+    process_thread_name("resolve");
     struct lookup *lookup = data;
     const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
     struct addrinfo *addresses = NULL;

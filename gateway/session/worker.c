@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/system/log.h"
+#include "base/system/process.h"
 #include "gateway/events/feed.h"
 #include "gateway/session/exchange.h"
 #include "gateway/session/login.h"
@@ -252,6 +253,7 @@ static void worker_rest(struct gateway_worker *worker)
 
 static void *worker_run(void *data)
 {
+    process_thread_name("worker");
     struct gateway_worker *worker = data;
     while (!worker_ended(worker)) {
         (void)uv_run(&worker->loop, UV_RUN_ONCE);

@@ -9,6 +9,7 @@
 #include "node/apply/ledger_internal.h"
 
 #include "base/system/log.h"
+#include "base/system/process.h"
 #include "ledger/model/level.h"
 
 #include <stdlib.h>
@@ -432,6 +433,7 @@ static void ledger_thread_wait(struct ledger_thread *thread, int64_t timeout_ms)
 
 static void *ledger_thread_run(void *argument)
 {
+    process_thread_name("ledger");
     struct ledger_thread *thread = argument;
     enum ledger_step step = LEDGER_STEP_MORE;
     while (!atomic_load(&thread->stopping)) {

@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/system/clock.h"
 #include "base/system/log.h"
+#include "base/system/process.h"
 #include "node/apply/scrub_marker.h"
 #include "node/apply/size_watch.h"
 #include "node/datadir/fault.h"
@@ -265,6 +266,7 @@ static void gauges_set(struct scrubber *scrubber)
 
 static void *scrubber_run(void *argument)
 {
+    process_thread_name("scrub");
     struct scrubber *scrubber = argument;
     scrub_begin(scrubber);
     fault_suspect(true);

@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/system/clock.h"
 #include "base/system/log.h"
+#include "base/system/process.h"
 #include "base/system/progress.h"
 #include "ledger/archive/replay.h"
 #include "node/datadir/directory.h"
@@ -168,6 +169,7 @@ static enum status conversion_run(struct conversion *conversion)
 
 static void *file_close(void *fd)
 {
+    process_thread_name("close");
     (void)close((int)(intptr_t)fd);
     return NULL;
 }

@@ -1,10 +1,12 @@
 /* uv_cancel cannot wait for work that has begun, so a lock does both. */
 #include "node/state/errand.h"
 
+#include "base/system/process.h"
 #include "node/state/internal.h"
 
 static void on_work(uv_work_t *work)
 {
+    process_thread_name("pool");
     struct errand *errand = CONTAINER_OF(work, struct errand, work);
     pthread_mutex_lock(&errand->lock);
     if (!errand->is_cancelled) {

@@ -8,6 +8,7 @@
 #include "base/crypto/crypto.h"
 #include "base/limits.h"
 #include "base/system/log.h"
+#include "base/system/process.h"
 #include "node/state/copy_form.h"
 
 #include <errno.h>
@@ -131,6 +132,7 @@ static void copy_send_all(struct copy_send *send)
 
 static void *copy_send_run(void *argument)
 {
+    process_thread_name("transfer");
     struct copy_send *send = argument;
     priority_lower();
     copy_send_all(send);

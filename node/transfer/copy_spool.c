@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/system/clock.h"
 #include "base/system/log.h"
+#include "base/system/process.h"
 #include "node/state/copy_form.h"
 
 #include <errno.h>
@@ -124,6 +125,7 @@ static enum status space_check(struct copy_spool *spool)
 
 static void *copier_run(void *argument)
 {
+    process_thread_name("transfer");
     struct copy_spool *spool = argument;
     spool->copied = ledger_copy(spool->ledger, spool->write_fd);
     (void)close(spool->write_fd);
@@ -202,6 +204,7 @@ static enum status pipe_move(struct copy_spool *spool, uint64_t offset, size_t *
 /* It runs until the spool is closed: a complete file may still have to yield its space. */
 static void *filler_run(void *argument)
 {
+    process_thread_name("transfer");
     struct copy_spool *spool = argument;
     pthread_mutex_lock(&spool->lock);
     while (!spool->closing && spool->failed == STATUS_OK) {
