@@ -24,14 +24,13 @@ struct config_watch {
     uint64_t read_at_ns;
     bool reload_failed;
     char logged[CREDENTIALS_ERROR_BYTES];
+    struct tls_ends in_use; /* a copy for the errand */
     /* What the errand found. */
     bool is_valid;
     struct config fresh;
     struct credentials found;
     char error[CREDENTIALS_ERROR_BYTES];
-    /* Faults that count only in a change, because other problems report them once in effect. */
-    bool is_verified;
-    char objection[CREDENTIALS_ERROR_BYTES];
+    /* It counts only in a change, because other problems report it once it is in effect. */
     const char *misplaced; /* what is wrong with the data directory or an address, or NULL */
 };
 
@@ -83,10 +82,8 @@ static void files_read(struct node *node)
     struct config_watch *watch = node->config_watch;
     watch->is_valid = config_load(&watch->fresh, node->config->path, node->id, watch->error,
                                   sizeof(watch->error)) == STATUS_OK &&
-                      credentials_check_quietly(&watch->fresh, false, &watch->found, watch->error);
+                      credentials_read(&watch->fresh, &watch->in_use, &watch->found, watch->error);
     if (watch->is_valid) {
-        watch->is_verified =
-            credentials_check_quietly(&watch->fresh, true, &watch->found, watch->objection);
         watch->misplaced = misplaced_find(&watch->fresh);
     }
 }
@@ -104,14 +101,9 @@ static enum config_state state_find(const struct node *node, struct config_watch
         return CONFIG_INVALID;
     }
     const struct consensus_trust trust = consensus_trust(node->consensus);
-    const bool same_certificates = (uint64_t)watch->found.ends.own_s ==
-                                       metric_get(&node->metrics, METRIC_CERTIFICATE_END_NODE) &&
+    const bool same_certificates = watch->found.ends.chain == node->expiry.ends.chain &&
                                    watch->found.cas == trust.cas &&
                                    watch->found.revoked == trust.revoked;
-    if (!same_certificates && !watch->is_verified) {
-        memcpy(watch->error, watch->objection, sizeof(watch->error));
-        return CONFIG_INVALID;
-    }
     config_pending(now, &watch->fresh, watch->error);
     if (watch->error[0] != '\0' && watch->misplaced != NULL) {
         (void)snprintf(watch->error, sizeof(watch->error), "%s: %s", now->path, watch->misplaced);
@@ -147,6 +139,7 @@ void config_watch_tick(struct node *node, uint64_t now_ns)
     struct config_watch *watch = node->config_watch;
     if (now_ns >= watch->read_at_ns && !watch->errand.is_busy) {
         watch->read_at_ns = now_ns + CONFIG_WATCH_MS * UINT64_C(1000000);
+        watch->in_use = node->expiry.ends;
         errand_start(node, &watch->errand, files_read, state_publish);
     }
 }

@@ -455,7 +455,7 @@ enum exit_status node_run(struct config *config, char **argv)
         return datadir_exit(status);
     }
     struct tls_ends ends = {0};
-    if (!credentials_check(config, &ends)) {
+    if (!credentials_check(config, NULL, &ends)) {
         datadir_close(node.dir);
         return EXIT_CONFIG;
     }

@@ -26,7 +26,7 @@ static bool reload_read(const struct node *node, struct config *fresh, struct tl
         log_error(PART, "%s: the cluster name differs from that of the running node", now->path);
         return false;
     }
-    return credentials_check(fresh, ends);
+    return credentials_check(fresh, &node->expiry.ends, ends);
 }
 
 /* The parts that serve already; those to come take what is in the configuration. */

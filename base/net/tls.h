@@ -43,16 +43,24 @@ struct digest tls_context_key(const struct tls_context *context);
 uint64_t tls_context_trust(const struct tls_context *context);
 /* Does the own certificate, which it must have, name this DNS name or IP address? */
 bool tls_context_names(const struct tls_context *context, const char *host);
-/* Why who trusts the same CA would refuse the own certificate; NULL: he would not. */
-const char *tls_context_objection(const struct tls_context *context);
+/* Why a peer that trusts the same CAs would reject the own certificate now, or NULL. */
+const char *tls_context_objection(const struct tls_context *context, bool *is_about_ca);
 
 /* When the own certificate and that of its CA end: seconds since 1970; 0: there is none. */
 struct tls_ends {
     int64_t own_begin_s; /* of the context's certificate; 0 without one */
     int64_t own_s;
-    int64_t ca_s;
+    int64_t ca_s;   /* the earliest of the root and the intermediate CAs */
+    uint64_t chain; /* a fingerprint of all these certificates */
 };
 struct tls_ends tls_context_ends(const struct tls_context *context);
+
+static inline int64_t tls_first_end_s(int64_t own_s, int64_t ca_s)
+{
+    return ca_s != 0 && ca_s < own_s ? ca_s : own_s;
+}
+
+#define TLS_CA_REMEDY "docs/operations/certificates.md#replace-the-ca"
 
 /*
  * From now on tls_open takes the certificates of `fresh`, which was opened with the same options

@@ -265,25 +265,66 @@ uint64_t tls_context_trust(const struct tls_context *context)
     return sum;
 }
 
-const char *tls_context_objection(const struct tls_context *context)
+/* Verifies the own certificate as a peer would. The caller frees the result, which can be NULL. */
+static X509_STORE_CTX *own_verify(const struct tls_context *context, int purpose)
 {
-    STACK_OF(X509) *chain = NULL;
+    STACK_OF(X509) *sent = NULL;
     X509_STORE_CTX *store = X509_STORE_CTX_new();
-    int error = X509_V_ERR_OUT_OF_MEM;
-    if (store != NULL && SSL_CTX_get0_chain_certs(context->ssl, &chain) == 1 &&
+    if (store == NULL || SSL_CTX_get0_chain_certs(context->ssl, &sent) != 1 ||
         X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(context->ssl),
-                            SSL_CTX_get0_certificate(context->ssl), chain) == 1) {
-        error = X509_verify_cert(store) == 1 ? X509_V_OK : X509_STORE_CTX_get_error(store);
+                            SSL_CTX_get0_certificate(context->ssl), sent) != 1 ||
+        X509_STORE_CTX_set_purpose(store, purpose) != 1) {
+        X509_STORE_CTX_free(store);
+        store = NULL;
+    } else {
+        X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(store),
+                                         SSL_CTX_get_security_level(context->ssl));
+        (void)X509_verify_cert(store);
     }
-    X509_STORE_CTX_free(store);
     ERR_clear_error();
-    return error == X509_V_OK ? NULL : X509_verify_cert_error_string(error);
+    return store;
+}
+
+const char *tls_context_objection(const struct tls_context *context, bool *is_about_ca)
+{
+    static const int purposes[] = {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT};
+    int error = X509_V_OK;
+    for (size_t i = 0; i < ARRAY_COUNT(purposes) && error == X509_V_OK; i++) {
+        X509_STORE_CTX *store = own_verify(context, purposes[i]);
+        error = store != NULL ? X509_STORE_CTX_get_error(store) : X509_V_ERR_OUT_OF_MEM;
+        *is_about_ca = store != NULL && X509_STORE_CTX_get_error_depth(store) > 0;
+        X509_STORE_CTX_free(store);
+    }
+    return error == X509_V_OK                    ? NULL
+           : error == X509_V_ERR_INVALID_PURPOSE ? "it must allow both serverAuth and clientAuth"
+                                                 : X509_verify_cert_error_string(error);
 }
 
 static int64_t seconds_of(const ASN1_TIME *time)
 {
     struct tm parts = {0};
     return ASN1_TIME_to_tm(time, &parts) == 1 ? (int64_t)timegm(&parts) : 0;
+}
+
+/* A trusted certificate with the same name and key takes over when a CA's certificate ends. */
+static const X509 *ca_longest(const X509 *ca, STACK_OF(X509) * trusted)
+{
+    for (int i = 0; i < sk_X509_num(trusted); i++) {
+        const X509 *other = sk_X509_value(trusted, i);
+        if (X509_subject_name_cmp(ca, other) == 0 &&
+            EVP_PKEY_eq(X509_get0_pubkey(ca), X509_get0_pubkey(other)) == 1 &&
+            seconds_of(X509_get0_notAfter(other)) > seconds_of(X509_get0_notAfter(ca))) {
+            ca = other;
+        }
+    }
+    return ca;
+}
+
+static uint64_t fingerprint_of(const X509 *certificate)
+{
+    struct digest digest = {0};
+    (void)X509_digest(certificate, EVP_sha256(), digest.bytes, NULL);
+    return get_u64(digest.bytes);
 }
 
 struct tls_ends tls_context_ends(const struct tls_context *context)
@@ -296,16 +337,19 @@ struct tls_ends tls_context_ends(const struct tls_context *context)
     }
     ends.own_s = seconds_of(X509_get0_notAfter(own));
     ends.own_begin_s = seconds_of(X509_get0_notBefore(own));
-    /* Of several, as while one CA replaces another, that which lasts longest. */
+    ends.chain = fingerprint_of(own);
+    /* OpenSSL builds the chain before it checks times, so an expired one is complete too. */
+    X509_STORE_CTX *store = own_verify(context, X509_PURPOSE_SSL_SERVER);
+    STACK_OF(X509) *chain = store != NULL ? X509_STORE_CTX_get0_chain(store) : NULL;
     STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context->ssl));
-    for (int i = 0; i < sk_X509_num(trusted); i++) {
-        X509 *ca = sk_X509_value(trusted, i);
+    for (int i = 1; i < sk_X509_num(chain); i++) {
+        const X509 *ca = ca_longest(sk_X509_value(chain, i), trusted);
         const int64_t end_s = seconds_of(X509_get0_notAfter(ca));
-        if (X509_NAME_cmp(X509_get_subject_name(ca), X509_get_issuer_name(own)) == 0 &&
-            end_s > ends.ca_s) {
-            ends.ca_s = end_s;
-        }
+        ends.ca_s = ends.ca_s == 0 || end_s < ends.ca_s ? end_s : ends.ca_s;
+        ends.chain += fingerprint_of(ca);
     }
     sk_X509_pop_free(trusted, X509_free);
+    X509_STORE_CTX_free(store);
+    ERR_clear_error();
     return ends;
 }

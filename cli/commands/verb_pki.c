@@ -1,6 +1,7 @@
 /* pki init, add, renew and revoke: certificates for a cluster. */
 #include "base/check.h"
 #include "base/net/certificate.h"
+#include "base/net/tls.h"
 #include "cli/commands/verbs.h"
 
 #include <dirent.h>
@@ -102,6 +103,31 @@ static enum client_exit pki_read(struct console *console, struct pki *pki)
     return CLIENT_DONE;
 }
 
+/* A certificate is good only as long as its CA is. */
+static void ca_end_warn(struct console *console, const char *dir, uint64_t node)
+{
+    char ca[PATH_BYTES_MAX];
+    char cert[PATH_BYTES_MAX];
+    char key[PATH_BYTES_MAX];
+    (void)snprintf(ca, sizeof(ca), "%s/ca.pem", dir);
+    (void)snprintf(cert, sizeof(cert), "%s/node%llu.pem", dir, (unsigned long long)node);
+    (void)snprintf(key, sizeof(key), "%s/node%llu.key", dir, (unsigned long long)node);
+    const struct tls_options options = {.ca_path = ca, .cert_path = cert, .key_path = key};
+    struct tls_context *context = NULL;
+    if (tls_context_open(&context, &options, NULL, 0) != STATUS_OK) {
+        return;
+    }
+    const struct tls_ends ends = tls_context_ends(context);
+    tls_context_close(context);
+    if (ends.ca_s > 0 && ends.ca_s < ends.own_s) {
+        char end[TIME_TEXT_BYTES];
+        time_format(ends.ca_s * 1000000000, end);
+        (void)console_fail(
+            console, "warning: %s is valid only until %.10s, when its CA ends: see " TLS_CA_REMEDY,
+            cert, end);
+    }
+}
+
 enum client_exit pki_add_run(struct console *console)
 {
     struct pki pki = {.dir = args_value(&console->args, "--dir", 0), .nodes_count = NODE_ID_MAX};
@@ -132,6 +158,7 @@ enum client_exit pki_add_run(struct console *console)
             return CLIENT_REFUSED;
         }
         (void)fprintf(console->out, "made %s/node%llu.pem\n", pki.dir, (unsigned long long)node);
+        ca_end_warn(console, pki.dir, node);
         made++;
     }
     return made > 0 ? CLIENT_DONE : console_usage(console, "--nodes: must be node numbers");
@@ -193,6 +220,7 @@ static enum client_exit renew(struct console *console, const char *dir, uint64_t
         return CLIENT_REFUSED;
     }
     (void)fprintf(console->out, "renewed %s/node%llu.pem\n", dir, (unsigned long long)node);
+    ca_end_warn(console, dir, node);
     return CLIENT_DONE;
 }
 

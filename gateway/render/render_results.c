@@ -1,6 +1,7 @@
 /* Generates the JSON writers of gateway/methods/results.def, and defines what its rows call. */
 #include "gateway/render/render_parts.h"
 
+#include "base/net/tls.h"
 #include "gateway/methods/field_json.h"
 #include "ledger/model/level.h"
 

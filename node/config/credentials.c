@@ -43,8 +43,8 @@ static bool is_revoked(const struct config *config, const struct digest *key, ui
     return revoked_has(&revoked, key);
 }
 
-static bool files_read(const struct config *config, bool strictly, struct credentials *found,
-                       char error[CREDENTIALS_ERROR_BYTES])
+bool credentials_read(const struct config *config, const struct tls_ends *in_use,
+                      struct credentials *found, char error[CREDENTIALS_ERROR_BYTES])
 {
     const uint32_t self = config_self(config)->id;
     const struct tls_options options = {.ca_path = config->tls_ca,
@@ -60,12 +60,15 @@ static bool files_read(const struct config *config, bool strictly, struct creden
     struct credentials read = {.ends = tls_context_ends(context),
                                .cas = tls_context_trust(context)};
     const struct digest key = tls_context_key(context);
-    const char *objection = strictly ? tls_context_objection(context) : NULL;
+    const bool is_new = in_use != NULL && in_use->chain != read.ends.chain;
+    bool is_about_ca = false;
+    const char *objection = is_new ? tls_context_objection(context, &is_about_ca) : NULL;
     read.names_host = tls_context_names(context, config_self(config)->client_host);
     tls_context_close(context);
     if (objection != NULL) {
-        (void)snprintf(error, CREDENTIALS_ERROR_BYTES, "%s: fails verification against %s: %s",
-                       config->tls_cert, config->tls_ca, objection);
+        (void)snprintf(error, CREDENTIALS_ERROR_BYTES, "%s: fails verification against %s: %s%s",
+                       config->tls_cert, config->tls_ca, objection,
+                       is_about_ca ? " (that of a CA: see " TLS_CA_REMEDY ")" : "");
         return false;
     }
     if (is_revoked(config, &key, &read.revoked, error)) {
@@ -87,12 +90,13 @@ static bool files_read(const struct config *config, bool strictly, struct creden
     return true;
 }
 
-static bool files_check(const struct config *config, bool strictly, struct tls_ends *ends)
+bool credentials_check(const struct config *config, const struct tls_ends *in_use,
+                       struct tls_ends *ends)
 {
     const struct config_node *self = config_self(config);
     char error[CREDENTIALS_ERROR_BYTES];
     struct credentials found;
-    if (!files_read(config, strictly, &found, error)) {
+    if (!credentials_read(config, in_use, &found, error)) {
         log_error(PART, "%s", error);
         return false;
     }
@@ -106,20 +110,4 @@ static bool files_check(const struct config *config, bool strictly, struct tls_e
     key_check(config->tls_key);
     *ends = found.ends;
     return true;
-}
-
-bool credentials_check_quietly(const struct config *config, bool strictly,
-                               struct credentials *found, char error[CREDENTIALS_ERROR_BYTES])
-{
-    return files_read(config, strictly, found, error);
-}
-
-bool credentials_check(const struct config *config, struct tls_ends *ends)
-{
-    return files_check(config, false, ends);
-}
-
-bool credentials_check_strictly(const struct config *config, struct tls_ends *ends)
-{
-    return files_check(config, true, ends);
 }

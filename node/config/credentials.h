@@ -11,11 +11,13 @@
  * False, after an error in the log, where the files can not be loaded or the certificate is not
  * this node's: its peers would refuse it for ever. A key that others may read is only warned of.
  * *ends: until when they are good.
+ *
+ * The certificates must also pass verification now, unless they are those of `in_use`: a node whose
+ * certificate has expired must still take a new CA, a revocation or a setting. A zeroed `in_use`
+ * exempts nothing. A start passes NULL and verifies nothing, because its clock may be wrong.
  */
-bool MUST_CHECK credentials_check(const struct config *config, struct tls_ends *ends);
-/* The same, and it must be of the CA and good now. A start does not ask that: the clock may be
- * wrong, or another CA on its way. */
-bool credentials_check_strictly(const struct config *config, struct tls_ends *ends);
+bool MUST_CHECK credentials_check(const struct config *config, const struct tls_ends *in_use,
+                                  struct tls_ends *ends);
 
 enum { CREDENTIALS_ERROR_BYTES = 2 * PATH_BYTES_MAX + CONFIG_ERROR_BYTES };
 
@@ -26,8 +28,8 @@ struct credentials {
     uint64_t cas, revoked;
 };
 
-/* As the two checks above, but it logs nothing: after a failure `error` says why. Any thread. */
-bool credentials_check_quietly(const struct config *config, bool strictly,
-                               struct credentials *found, char error[CREDENTIALS_ERROR_BYTES]);
+/* The same check, but it logs nothing: after a failure `error` says why. Any thread. */
+bool credentials_read(const struct config *config, const struct tls_ends *in_use,
+                      struct credentials *found, char error[CREDENTIALS_ERROR_BYTES]);
 
 #endif

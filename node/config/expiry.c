@@ -62,9 +62,9 @@ void expiry_tick(struct expiry *expiry, uint64_t now_ns, int64_t wall_ns)
             "nodes accept it, but clients with the same clock do not. Fix the time service",
             (long long)((expiry->ends.own_begin_s - now_s) / SECONDS_PER_DAY));
     }
-    tell("this node's", "run payledger pki renew, then send SIGHUP", expiry->ends.own_s, now_s,
-         each_day);
+    tell("this node's", "run payledger pki renew, copy the certificate here, then send SIGHUP",
+         expiry->ends.own_s, now_s, each_day);
     if (expiry->ends.ca_s != 0) {
-        tell("the CA's", "see docs/operations/certificates.md", expiry->ends.ca_s, now_s, each_day);
+        tell("the CA's", "see " TLS_CA_REMEDY, expiry->ends.ca_s, now_s, each_day);
     }
 }

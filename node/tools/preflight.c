@@ -96,7 +96,7 @@ enum exit_status preflight_run(const struct config *config)
     char text[DATADIR_ERROR_BYTES];
     char end[TIME_TEXT_BYTES];
     struct tls_ends ends = {0};
-    if (!credentials_check_strictly(config, &ends)) {
+    if (!credentials_check(config, &(struct tls_ends){0}, &ends)) {
         return EXIT_CONFIG;
     }
     if (!data_fits(config, text, sizeof(text))) {
@@ -107,12 +107,18 @@ enum exit_status preflight_run(const struct config *config)
     if (!conversion_fits(config, &megabytes)) {
         return EXIT_CONFIG;
     }
-    time_format(ends.own_s < TIME_NS_MAX / 1000000000 ? ends.own_s * 1000000000 : TIME_NS_MAX, end);
+    const int64_t end_s = tls_first_end_s(ends.own_s, ends.ca_s);
+    time_format(end_s < TIME_NS_MAX / 1000000000 ? end_s * 1000000000 : TIME_NS_MAX, end);
     (void)printf("%s is valid for node %u of \"%s\"\n"
                  "%s is valid until %.10s\n"
                  "%s\n",
                  config->path, config_self(config)->id, config->cluster, config->tls_cert, end,
                  text);
+    if (end_s < ends.own_s) {
+        (void)printf(
+            "a CA of the certificate ends first, so renewing it does not help: see " TLS_CA_REMEDY
+            "\n");
+    }
     if (!has_run(config)) { /* payledger-upgrade looks for this line */
         (void)printf("the node has never run on this data\n");
     }

@@ -806,7 +806,7 @@ type NodeStatus struct {
 	MemoryBytes int64 `json:"memory_bytes"`
 	// MemoryLimitBytes: memory that it may use
 	MemoryLimitBytes int64 `json:"memory_limit_bytes"`
-	// CertificateEnds: when its certificate expires
+	// CertificateEnds: when its certificate expires, or one of its CAs if that is earlier
 	CertificateEnds *time.Time `json:"certificate_ends"`
 	// Started: when its process started
 	Started *time.Time `json:"started"`

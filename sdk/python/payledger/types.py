@@ -373,7 +373,7 @@ class NodeStatus(TypedDict):
     memory_bytes: int
     #: memory that it may use
     memory_limit_bytes: int
-    #: when its certificate expires
+    #: when its certificate expires, or one of its CAs if that is earlier
     certificate_ends: str | None
     #: when its process started
     started: str | None

@@ -336,7 +336,7 @@ export interface NodeStatus {
   memory_bytes: number
   /** memory that it may use */
   memory_limit_bytes: number
-  /** when its certificate expires */
+  /** when its certificate expires, or one of its CAs if that is earlier */
   certificate_ends: string | null
   /** when its process started */
   started: string | null

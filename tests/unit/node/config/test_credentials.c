@@ -31,7 +31,7 @@ static bool may_start(const char *owner)
     static struct config config;
     struct tls_ends ends = {0};
     config_fill(&config, owner);
-    const bool may = credentials_check(&config, &ends);
+    const bool may = credentials_check(&config, NULL, &ends);
     assert_int_equal(may, ends.own_s > time(NULL) && ends.ca_s > ends.own_s);
     return may;
 }

@@ -26,7 +26,7 @@ import java.util.Map;
  * @param diskFreeBytes free space for its data directory
  * @param memoryBytes memory that it uses
  * @param memoryLimitBytes memory that it may use
- * @param certificateEnds when its certificate expires
+ * @param certificateEnds when its certificate expires, or one of its CAs if that is earlier
  * @param started when its process started
  * @param counters its counters
  */
