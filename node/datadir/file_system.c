@@ -15,7 +15,6 @@
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -146,7 +145,7 @@ static const char *feature_missing(const char *path)
     return missing;
 }
 
-static bool is_in_memory(const char *path)
+bool file_system_is_in_memory(const char *path)
 {
     struct statfs system;
     return statfs(path, &system) == 0 &&
@@ -179,7 +178,7 @@ static enum file_system_result directory_probe(const char *path, bool with_raft,
                        path, missing, why);
         return FILE_SYSTEM_LACKING;
     }
-    if (!is_in_memory(path)) {
+    if (!file_system_is_in_memory(path)) {
         return FILE_SYSTEM_FINE;
     }
     (void)snprintf(text, size,
@@ -227,32 +226,6 @@ static bool layout_fits(const char *data, const struct stat *top, const char *ef
         }
     }
     return true;
-}
-
-/* The inode of the whole disk in sysfs, if the device is a partition. Otherwise 0. */
-static ino_t disk_of(dev_t device)
-{
-    char path[64];
-    struct stat disk;
-    const int size = snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/partition", major(device),
-                              minor(device));
-    if (access(path, F_OK) != 0) {
-        return 0;
-    }
-    memcpy(path + size - strlen("partition"), "..", sizeof(".."));
-    return stat(path, &disk) == 0 ? disk.st_ino : 0;
-}
-
-bool file_system_is_apart(const char *path, const char *data)
-{
-    struct stat one;
-    struct stat other;
-    if (stat(path, &one) != 0 || stat(data, &other) != 0) {
-        return true;
-    }
-    const ino_t disk = disk_of(one.st_dev);
-    return !is_in_memory(path) && one.st_dev != other.st_dev &&
-           (disk == 0 || disk != disk_of(other.st_dev));
 }
 
 enum file_system_result file_system_probe(const char *data, bool with_raft, char *text, size_t size)

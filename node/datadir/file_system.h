@@ -27,7 +27,7 @@ enum file_system_result file_system_probe(const char *data, bool with_raft, char
 /* Prints a warning if a link or a mount in the data directory would stop the node's next start. */
 void file_system_layout_warn(const char *data);
 
-/* False if the directory is known to be in memory, or on the same disk as `data`. */
-bool file_system_is_apart(const char *path, const char *data);
+/* True on tmpfs and ramfs. */
+bool file_system_is_in_memory(const char *path);
 
 #endif

@@ -68,6 +68,23 @@ static int64_t disk_low(const struct seen *seen, const struct cluster_node *node
     return free == 0 ? 1000 : (int64_t)(reserve / (free / 1000 + 1));
 }
 
+/* A repair, a state transfer and a conversion build a second ledger, which can be a bit larger. */
+enum { REPAIR_MARGIN_BYTES = 128 * 1024 * 1024 };
+
+static int64_t no_repair_room(const struct seen *seen, const struct cluster_node *node, char *text)
+{
+    (void)seen;
+    const uint64_t free = node->counters[METRIC_DISK_FREE];
+    const uint64_t bytes = node->counters[METRIC_LEDGER_BYTES];
+    const uint64_t margin = bytes / 2 < REPAIR_MARGIN_BYTES ? bytes / 2 : REPAIR_MARGIN_BYTES;
+    const uint64_t needed = bytes + bytes / 16 + margin;
+    append(text, PROBLEM_TEXT_BYTES,
+           "node %u has %" PRIu64 " MB of disk space left, but a repair needs %" PRIu64
+           " MB for a second ledger: enlarge the disk",
+           node->id, free >> 20, (needed >> 20) + 1);
+    return node->counters[METRIC_LEDGER_MAP_BYTES] != 0 && free < needed ? 1 : 0;
+}
+
 static int64_t percent(uint64_t part, uint64_t whole)
 {
     return whole < 100 ? 0 : (int64_t)(part / (whole / 100));
@@ -132,16 +149,17 @@ static int64_t certificate_ends(const struct seen *seen, const struct cluster_no
 {
     const int64_t own_s = (int64_t)node->counters[METRIC_CERTIFICATE_END_NODE];
     const int64_t ca_s = (int64_t)node->counters[METRIC_CERTIFICATE_END_CA];
-    const bool is_ca = ca_s != 0 && ca_s < own_s;
+    const bool is_ca = ca_s != 0 && ca_s <= own_s;
     const int64_t past_s = seen->now->wall_ns / NS_PER_SECOND - (is_ca ? ca_s : own_s);
     if (own_s == 0) {
         return -NEVER;
     }
     char span[SPAN_TEXT_BYTES];
     span_format(llabs(past_s) * NS_PER_SECOND, span);
-    append(text, PROBLEM_TEXT_BYTES, "node %u's %scertificate %s %s%s", node->id,
+    append(text, PROBLEM_TEXT_BYTES, "node %u's %scertificate %s %s%s%s", node->id,
            is_ca ? "CA's " : "", past_s < 0 ? "expires in" : "expired", span,
-           past_s < 0 ? "" : " ago");
+           past_s < 0 ? "" : " ago",
+           is_ca ? ": replace the CA, because pki renew does not extend it" : "");
     return past_s;
 }
 
@@ -339,6 +357,7 @@ static const struct problem_row {
     {"node_silent", HELP_PROBLEMS, ABOUT_ANY, PROBLEM_BEGIN_MS, 10, NEVER, node_silent},
     {"node_behind", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 5, 60, node_behind},
     {"disk_low", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1000 / 4, 1000 * 10 / 12, disk_low},
+    {"no_repair_room", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1, NEVER, no_repair_room},
     {"map_low", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, MAP_LOW_PERCENT, 95, map_low},
     {"memory_high", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, memory_high},
     {"descriptors_low", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, descriptors_low},

@@ -133,6 +133,7 @@ WITHOUT_TEST = {
     "ledger/rules/sweep.c": "tests/unit/ledger/model/test_extras.c",
     "gateway/events/feed_share.c": "tests/unit/gateway/session/test_party.c",
     "gateway/methods/payment_conditions.c": "tests/cluster/test_payment_extras.py",
+    "node/tools/backup/disks.c": "tests/cluster/test_disks.py",
     "cli/commands/pay_legs.c": "tests/cluster/test_payment_extras.py",
     "consensus/transport/ask.c": "tests/unit/consensus/transport/test_transport.c",
     "consensus/transport/copy.c": "tests/unit/consensus/transport/test_transport.c",

@@ -4,6 +4,7 @@
 #include "base/system/clock.h"
 #include "node/datadir/file_system.h"
 #include "node/datadir/note.h"
+#include "node/tools/backup/disks.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -92,7 +93,8 @@ static void files_compare(struct backup_watch *watch, struct backup_files *files
     struct stat directory = {0};
     (void)stat(files->path, &directory);
     const struct backup_state found = {directory.st_dev, directory.st_ino, restorable_seq(files)};
-    place->is_apart = file_system_is_apart(files->path, watch->data);
+    place->is_apart =
+        !file_system_is_in_memory(files->path) && !disks_are_shared(files->path, watch->data);
     if (!is_known) {
         place->last = found;
     } else if (backup_place_compare(place, &found, files->count > 0 || files->is_empty,

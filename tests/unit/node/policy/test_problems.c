@@ -206,6 +206,18 @@ static void each_begins_at_its_threshold(void **state)
     }
 }
 
+static void a_repair_needs_room_for_a_second_ledger(void **state)
+{
+    (void)state;
+    for (uint64_t free_gb = 6; free_gb <= 7; free_gb++) {
+        (void)set_up(NULL);
+        status.nodes[1].counters[METRIC_LEDGER_BYTES] = 6 * GB;
+        status.nodes[1].counters[METRIC_DISK_FREE] = free_gb * GB;
+        pass(10);
+        expect("no_repair_room", 2, free_gb == 6 ? NOTICE : WELL);
+    }
+}
+
 static void a_growing_ledger_is_reported_early(void **state)
 {
     (void)state;
@@ -515,6 +527,7 @@ int main(void)
         TEST(the_turn_of_a_second_is_no_lag),
         TEST(each_begins_at_its_threshold),
         TEST(a_growing_ledger_is_reported_early),
+        TEST(a_repair_needs_room_for_a_second_ledger),
         TEST(a_clock_is_off_in_both_directions),
         TEST(it_begins_after_two_seconds_and_ends_after_ten),
         TEST(a_node_that_has_just_started_waits),
