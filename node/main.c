@@ -50,8 +50,9 @@ static const char *const USAGE =
     "      turn another ledger's history into a backup (see docs/guides/migrate.md)\n"
     "\n"
     "back up and verify:\n"
-    "  payledgerd backup --config FILE --node N --to DIR\n"
-    "      add the node's new records to a backup; run it on the node's machine\n"
+    "  payledgerd backup --config FILE --node N --to DIR [--merge]\n"
+    "      add the node's new records to a backup; run it on the node's machine.\n"
+    "      --merge also merges the small files of past days, and deletes them a day later\n"
     "  payledgerd check --config FILE --node N [--full]\n"
     "  payledgerd check --from DIR [--full]\n"
     "      verify a stopped node's ledger, or a backup, without changing its data;\n"
@@ -219,7 +220,8 @@ static enum exit_status test(struct invocation *invocation)
 static enum exit_status backup(struct invocation *invocation)
 {
     fault_watch();
-    return backup_run(&invocation->config, args_last(&invocation->args, "--to"));
+    return backup_run(&invocation->config, args_last(&invocation->args, "--to"),
+                      args_has(&invocation->args, "--merge"));
 }
 
 static enum exit_status proceed(struct invocation *invocation)
@@ -293,7 +295,11 @@ static const struct verb {
      true,
      OPTIONS(NODE_OPTIONS, OPTION("--full", NULL), OPTION("--from", "DIR")),
      {NULL}},
-    {"backup", backup, true, OPTIONS(NODE_OPTIONS, OPTION("--to", "DIR")), {"--to"}},
+    {"backup",
+     backup,
+     true,
+     OPTIONS(NODE_OPTIONS, OPTION("--to", "DIR"), OPTION("--merge", NULL)),
+     {"--to"}},
     {"proceed", proceed, true, OPTIONS(NODE_OPTIONS, OPTION("--without", "K")), {"--without"}},
     {"rebuild", rebuild, true, OPTIONS(NODE_OPTIONS, OPTION("--fresh", NULL)), {NULL}},
     {"restore",

@@ -160,6 +160,16 @@ enum status archive_write(struct ledger *ledger, struct archive_piece *piece, ui
     return STATUS_OK;
 }
 
+void archive_encode(const struct archive_piece *piece, struct buffer *out)
+{
+    assert(out->size == 0);
+    head_write(piece, out);
+    write_bytes(out, piece->records.data, piece->records.size);
+    write_bytes(out, piece->digest.bytes, DIGEST_BYTES);
+    const struct digest sum = digest_of(out->data, out->size);
+    write_bytes(out, sum.bytes, DIGEST_BYTES);
+}
+
 /* ---- reading --------------------------------------------------------------------------------- */
 
 enum status archive_read(struct text bytes, struct archive_piece *piece)
@@ -189,6 +199,33 @@ enum status archive_read(struct text bytes, struct archive_piece *piece)
     memcpy(read.digest.bytes, at + bytes.size - TAIL_BYTES, DIGEST_BYTES);
     *piece = read;
     return STATUS_OK;
+}
+
+bool archive_peek(struct text bytes, struct archive_start *start)
+{
+    struct reader reader = reader_of(bytes.data, bytes.size);
+    const uint8_t *head = read_bytes(&reader, HEAD_BYTES);
+    const struct text record = read_text(&reader, RECORD_BYTES_MAX);
+    int64_t time_ns = 0;
+    if (head == NULL || reader.failed || !time_read(record, SEQ_MAX, &time_ns)) {
+        return false;
+    }
+    *start = (struct archive_start){.level = get_u32(head + AT_LEVEL), .time_ns = time_ns};
+    memcpy(start->cluster_id.bytes, head + AT_CLUSTER, DIGEST_BYTES);
+    return true;
+}
+
+bool archive_begins_with(const struct archive_piece *piece, const struct archive_piece *part)
+{
+    struct reader ours = reader_of(piece->records.data, piece->records.size);
+    struct reader theirs = reader_of(part->records.data, part->records.size);
+    bool same = piece->first == part->first && piece->last >= part->last &&
+                digest_equal(&piece->cluster_id, &part->cluster_id);
+    for (uint64_t seq = part->first; same && seq <= part->last; seq++) {
+        same = chain_records_same(read_text(&ours, RECORD_BYTES_MAX),
+                                  read_text(&theirs, RECORD_BYTES_MAX));
+    }
+    return same;
 }
 
 bool archive_heads_differ(const uint8_t one[ARCHIVE_HEAD_BYTES],

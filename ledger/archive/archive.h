@@ -39,6 +39,22 @@ enum status MUST_CHECK archive_write(struct ledger *ledger, struct archive_piece
                                      uint64_t last, archive_rest rest, void *data,
                                      struct buffer *out);
 
+/* Writes a piece whose records are at hand into the empty buffer `out`. */
+void archive_encode(const struct archive_piece *piece, struct buffer *out);
+
+struct archive_start {
+    struct digest cluster_id;
+    uint32_t level;
+    int64_t time_ns; /* of the first record */
+};
+
+/* Reads the head and the first record of a piece, without a checksum. False if they are malformed.
+ */
+bool archive_peek(struct text bytes, struct archive_start *start);
+
+/* Is `part` the beginning of `piece`, in the same cluster? Erasures make no difference. */
+bool archive_begins_with(const struct archive_piece *piece, const struct archive_piece *part);
+
 /* STATUS_CORRUPT: something is missing or was changed; STATUS_NEWER: of a later program. */
 enum status MUST_CHECK archive_read(struct text bytes, struct archive_piece *piece);
 

@@ -155,7 +155,7 @@ bool ledger_has_entry(struct ledger *ledger, uint64_t seq, uint64_t term, int64_
     return has;
 }
 
-static bool records_same(struct text one, struct text other)
+bool chain_records_same(struct text one, struct text other)
 {
     char rooms[2][RECORD_BYTES_MAX];
     return text_equal(record_erased(one, rooms[0]), record_erased(other, rooms[1]));
@@ -174,7 +174,8 @@ void ledger_differences(struct ledger *ledger, struct ledger *other, uint64_t co
         struct text their = {0};
         struct record record;
         if (store_record_bytes(ours, seq, &own) == STATUS_OK &&
-            (store_record_bytes(theirs, seq, &their) != STATUS_OK || !records_same(own, their)) &&
+            (store_record_bytes(theirs, seq, &their) != STATUS_OK ||
+             !chain_records_same(own, their)) &&
             record_read(own, seq, &record) == STATUS_OK &&
             record.decision.kind == COMMAND_PAYMENT) {
             more = visit(data, seq, &record.id);

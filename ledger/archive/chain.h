@@ -20,6 +20,9 @@ void chain_add(struct chain *chain, struct text record, int64_t time_ns);
 /* Behind the last record: its entry is whole. */
 void chain_end(struct chain *chain);
 
+/* Do the two give the same digest? They do if they differ only by an erasure. */
+bool chain_records_same(struct text one, struct text other);
+
 /*
  * Do the records behind `seq` lead from `digest` there to the committed state's own digest? With
  * seq 0 and a digest of zeros: do all records? Any thread. The errors of reads.

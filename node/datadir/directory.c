@@ -148,12 +148,21 @@ enum status directory_empty_but(const char *path, const char *const *names, size
     return status;
 }
 
+struct directory_space directory_space(const char *path)
+{
+    struct statvfs disk;
+    if (statvfs(path, &disk) != 0 || disk.f_blocks == 0) {
+        return (struct directory_space){UINT64_MAX, UINT64_MAX};
+    }
+    return (struct directory_space){(uint64_t)disk.f_bavail * disk.f_frsize,
+                                    (uint64_t)disk.f_blocks * disk.f_frsize};
+}
+
 bool directory_is_full(const char *path, enum status status)
 {
     enum { FULL_BELOW_BYTES = 1024 * 1024 };
-    struct statvfs disk;
-    return (status == STATUS_IO || status == STATUS_FULL) && statvfs(path, &disk) == 0 &&
-           (uint64_t)disk.f_bavail * disk.f_frsize < FULL_BELOW_BYTES;
+    return (status == STATUS_IO || status == STATUS_FULL) &&
+           directory_space(path).free_bytes < FULL_BELOW_BYTES;
 }
 
 const char *directory_failure_text(const char *path, enum status status)

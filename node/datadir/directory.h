@@ -52,6 +52,13 @@ enum status MUST_CHECK directory_empty_but(const char *path, const char *const *
 const char *directory_failure_text(const char *path, enum status status);
 bool directory_is_full(const char *path, enum status status);
 
+struct directory_space {
+    uint64_t free_bytes, total_bytes;
+};
+
+/* Of the directory's file system. Both are UINT64_MAX if it reports no size. */
+struct directory_space directory_space(const char *path);
+
 /* Removes a directory with LMDB's files and nothing else in it; what is not there is fine. */
 void directory_remove_ledger(const char *path);
 /* The same with whatever files are in it. */

@@ -13,6 +13,7 @@ struct live_ledger {
     struct ledger *ledger;             /* of any store format; the caller closes it */
     struct position position;          /* when it was last opened */
     bool is_complete;                  /* the position covers all acknowledged payments */
+    uint64_t barrier_seq;              /* then: the last of them; the position may be further */
     char reason[BARRIER_REASON_BYTES]; /* why it may not */
     uint64_t cpu_us, preemptions;      /* at the last rest */
 };
@@ -25,6 +26,10 @@ enum exit_status live_ledger_open(struct live_ledger *live);
 
 /* The same after a read barrier, which the node's file must have reached. Sets is_complete. */
 enum exit_status live_ledger_open_complete(struct live_ledger *live);
+
+/* A barrier advances the time of an idle ledger, but its file follows later. If the position's time
+ * looks old, this waits briefly for a newer one. */
+enum exit_status live_ledger_await_time(struct live_ledger *live);
 
 /* Gives the process the lowest priority. */
 void live_ledger_yield(void);

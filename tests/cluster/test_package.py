@@ -63,7 +63,11 @@ async def use_backup_timers(machine):
         systemctl start payledger-backup
         systemctl start payledger-backup-check""")
     await machine.until(f"{PAY} status | grep 'last backup check: passed'")
-    machine.sh(f"systemctl stop {timers}")
+    machine.sh(f"""systemctl stop {timers} payledger-backup
+        [ ! -e /var/backups/payledger/merged ]
+        echo BACKUP_OPTIONS=--merge >>/etc/payledger/backup
+        systemctl start payledger-backup
+        [ -e /var/backups/payledger/merged ]""")
 
 
 def use_python_library(machine):

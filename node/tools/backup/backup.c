@@ -16,6 +16,7 @@
 #include "node/datadir/directory.h"
 #include "node/datadir/identity.h"
 #include "node/tools/backup/backup_correct.h"
+#include "node/tools/backup/backup_merge.h"
 #include "node/tools/backup/backup_watch.h"
 #include "node/tools/backup_process.h"
 #include "node/tools/live_ledger.h"
@@ -75,6 +76,7 @@ static enum exit_status stopped_source_open(struct backup *backup)
         return status;
     }
     backup->source.is_complete = read == STATUS_OK && !log.is_ahead;
+    backup->source.barrier_seq = backup->source.position.seq;
     (void)snprintf(backup->source.reason, sizeof(backup->source.reason),
                    "the node is not running, and its log %s%s. Start it, and back up again",
                    read == STATUS_OK ? "has commands that its ledger lacks" : "cannot be read: ",
@@ -233,7 +235,25 @@ static enum exit_status end_tell(const struct backup *backup, const char *to,
     return backup->source.is_complete ? EXIT_DONE : EXIT_AGAIN;
 }
 
-enum exit_status backup_run(const struct config *config, const char *to)
+static void files_merge(struct backup *backup)
+{
+    const struct merge_source source = {.ledger = backup->source.ledger,
+                                        .confirmed_seq = backup->source.barrier_seq,
+                                        .ledger_ns = backup->source.position.time_ns,
+                                        .clock = clock_system(),
+                                        .rest = live_ledger_rest,
+                                        .data = &backup->source};
+    (void)fflush(stdout);
+    backup_signals_defer(true);
+    const struct merge_counts counts = backup_merge(&backup->files, &source);
+    backup_signals_defer(false);
+    if (counts.written > 0 || counts.deleted > 0) {
+        (void)printf("merged %u files into %u, deleted %u covered files\n", counts.merged,
+                     counts.written, counts.deleted);
+    }
+}
+
+enum exit_status backup_run(const struct config *config, const char *to, bool merges)
 {
     struct backup backup = {.config = config, .lock_fd = -1};
     struct archive_piece end;
@@ -260,6 +280,12 @@ enum exit_status backup_run(const struct config *config, const char *to)
         backup_watch_end(&backup.watch, end.last, backup.source.is_complete,
                          is_running ? backup.source.position.time_ns : 0);
         status = end_tell(&backup, to, &end, end.last - before);
+    }
+    /* On a full disk, deleting covered files makes room for the next run. */
+    if (merges && (status == EXIT_DONE || (status == EXIT_DISK && before > 0)) &&
+        backup_is_confirmed(&backup.source) &&
+        (!is_running || live_ledger_await_time(&backup.source) == EXIT_DONE)) {
+        files_merge(&backup);
     }
     ledger_close(backup.source.ledger);
     backup_files_close(&backup.files);

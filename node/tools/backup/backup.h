@@ -9,8 +9,8 @@
 #include "node/config/config.h"
 
 /* Adds what the node's ledger has since the last backup to the directory `to`. The node may run.
- * All print what they did, or why not. */
-enum exit_status backup_run(const struct config *config, const char *to);
+ * merges: it then merges old files (backup_merge.h). All print what they did, or why not. */
+enum exit_status backup_run(const struct config *config, const char *to, bool merges);
 
 /* How much of a backup is taken: whole entries, none of which goes beyond. */
 struct backup_until {

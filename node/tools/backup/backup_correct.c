@@ -46,7 +46,7 @@ bool backup_has_same_entries(struct ledger *ledger, struct archive_piece piece)
 }
 
 /* The read barrier of an earlier release compares no digests. Such a node has no marker file. */
-static bool is_agreed(const struct live_ledger *source)
+bool backup_is_confirmed(const struct live_ledger *source)
 {
     struct agreed_marker marker;
     const int fd = open(source->config->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -96,7 +96,7 @@ enum exit_status backup_correct(struct backup_files *files, struct live_ledger *
             return EXIT_DATA;
         }
     }
-    if (is_intact && is_agreed(source)) {
+    if (is_intact && backup_is_confirmed(source)) {
         before.cluster_id = wrong.cluster_id;
         return files_rewrite(files, source, first, before);
     }

@@ -14,6 +14,9 @@
  * lost payments, which the backup must keep. */
 bool backup_has_same_entries(struct ledger *ledger, struct archive_piece piece);
 
+/* Has a quorum confirmed the results of `source` up to its barrier? */
+bool backup_is_confirmed(const struct live_ledger *source);
+
 /*
  * Rewrites the files that `source` contradicts, if a quorum has confirmed `source` and both have
  * the same log entries. EXIT_AGAIN: no quorum has. EXIT_DATA: they differ in another way, and

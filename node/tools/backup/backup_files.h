@@ -4,7 +4,8 @@
  *
  * Locks do not reach other hosts on every shared file system, so two runs can add files at the same
  * time. Their files may then overlap. That is harmless, because one cluster has one record for each
- * seq: the list omits a file that adds nothing, and a reader skips the records that it has.
+ * seq: the list omits a file that adds nothing, and a reader skips the records that it has. A
+ * merged file (backup_merge.h) overlaps the files that it covers in the same way.
  */
 #ifndef NODE_BACKUP_FILES_H
 #define NODE_BACKUP_FILES_H
@@ -16,7 +17,9 @@
 enum {
     BACKUP_ERROR_BYTES = 2 * PATH_BYTES_MAX + 512,
     BACKUP_PIECE_BYTES_MAX = ARCHIVE_PIECE_BYTES_MAX,
-    BACKUP_LIST_BYTES_MAX = 64 * 1024 * 1024 /* a file each minute for 8 years */
+    BACKUP_NAME_BYTES = 16 + 1 + 16 + 7 + 1,
+    BACKUP_PATH_BYTES = PATH_BYTES_MAX + BACKUP_NAME_BYTES + 8,
+    BACKUP_LIST_BYTES_MAX = 512 * 1024 * 1024 /* an unmerged file each minute for 63 years */
 };
 
 #define BACKUP_OUTVOTED ".outvoted"
@@ -25,8 +28,10 @@ struct backup_files {
     char path[PATH_BYTES_MAX + 1];
     struct buffer list; /* struct backup_file, by seq */
     uint32_t count;
-    bool is_empty;  /* a backup found the ledger empty */
-    bool is_locked; /* then lock_fd is open */
+    struct buffer covered; /* likewise, the files that the list omitted when it was opened */
+    bool bypasses_bad;     /* set by the caller: see backup_files_read */
+    bool is_empty;         /* a backup found the ledger empty */
+    bool is_locked;        /* then lock_fd is open */
     int lock_fd;
     struct buffer bytes; /* of the piece that was read last */
     char error[BACKUP_ERROR_BYTES];
@@ -45,6 +50,10 @@ void backup_files_close(struct backup_files *files);
  * files. EXIT_AGAIN: another run has the lock. EXIT_DISK. */
 enum exit_status backup_files_lock(struct backup_files *files);
 
+struct backup_file backup_files_at(const struct backup_files *files, uint32_t index);
+void backup_files_path(const struct backup_files *files, const struct backup_file *file,
+                       char path[BACKUP_PATH_BYTES]);
+
 /* The size of the listed files in bytes. */
 uint64_t backup_files_size(const struct backup_files *files);
 
@@ -57,8 +66,21 @@ uint64_t backup_files_before(const struct backup_files *files, uint32_t index);
 enum exit_status backup_files_follows(struct backup_files *files, uint32_t index);
 
 /* Reads a file; the piece borrows from it until the next one. EXIT_DATA, EXIT_NEWER, EXIT_DISK. */
+enum exit_status backup_files_load(struct backup_files *files, const struct backup_file *file,
+                                   struct archive_piece *piece);
+
+/* Lists the directory again without this file. If other files have its records, the new list
+ * replaces the old one from `index` on. Otherwise it returns false and changes nothing. */
+bool backup_files_bypass(struct backup_files *files, uint32_t index);
+
+/* Loads a listed file. Without the lock, it bypasses a file that has been deleted, and with
+ * bypasses_bad also one that cannot be used. The list and its count may thus change. */
 enum exit_status backup_files_read(struct backup_files *files, uint32_t index,
                                    struct archive_piece *piece);
+
+/* Reads only the start of a file, and verifies nothing. */
+bool backup_files_peek(const struct backup_files *files, uint32_t index,
+                       struct archive_start *start, uint64_t *size);
 
 /* Records that the ledger has no records yet, which no piece can express. EXIT_DISK. */
 enum exit_status backup_files_mark_empty(struct backup_files *files);
@@ -67,6 +89,11 @@ enum exit_status backup_files_mark_empty(struct backup_files *files);
  * cluster. EXIT_DISK. */
 enum exit_status backup_files_add(struct backup_files *files, const struct archive_piece *piece,
                                   struct text bytes);
+
+/* Durably writes or replaces a file whose records the backup has already. The list stays as it is.
+ * EXIT_AGAIN: another run has started. EXIT_DISK. */
+enum exit_status backup_files_cover(struct backup_files *files, const struct backup_file *file,
+                                    struct text bytes);
 
 /* Durably replaces a file with a piece that ends at the same seq. The old content stays under the
  * file's name plus BACKUP_OUTVOTED. EXIT_DISK. */

@@ -125,6 +125,9 @@ static enum exit_status piece_take(struct restore *restore, uint32_t index,
     if (read != EXIT_DONE) {
         return file_failed(restore, read, index);
     }
+    if (piece->last < restore->begin.seq) {
+        return EXIT_DONE; /* an early part of a merged file that was bypassed */
+    }
     const bool overlaps = piece->first <= restore->begin.seq;
     archive_skip(piece, restore->begin.seq);
     archive_skip(piece, backup_files_before(&restore->files, index));
@@ -176,7 +179,7 @@ static enum exit_status pieces_take(struct restore *restore)
             break;
         }
         status = piece_take(restore, i, &before, &piece, &stopped);
-        before = piece.digest;
+        before = piece.last < restore->begin.seq ? before : piece.digest;
     }
     progress_clear(&restore->progress);
     if (status != EXIT_DONE) {
@@ -347,6 +350,7 @@ enum exit_status restore_run(const struct config *config, const char *from,
     if (restore_open(&restore, from) != EXIT_DONE) {
         return restore_end(&restore, restore.files.error);
     }
+    restore.files.bypasses_bad = true;
     const struct datadir_origin origin = {.fits = ledger_fits,
                                           .fill = ledger_fill,
                                           .data = &restore,
