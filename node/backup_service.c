@@ -77,23 +77,26 @@ static void check_publish(struct node *node, const struct backup_place *newest, 
          place++) {
         const struct backup_check *check = &place->check;
         const bool is_used = place->complete_s + BACKUP_VANISHED_SECONDS >= newest_s;
-        if (is_used && check->status != 0) {
+        if (is_used && check->status != 0 && !check->lacks_space) {
             shown = place;
             break;
         }
-        if (is_used && check->end_s <= now_s + BACKUP_CLOCK_SLACK_S &&
-            (shown == NULL || check->end_s > shown->check.end_s)) {
+        const bool is_newer =
+            check->end_s <= now_s + BACKUP_CLOCK_SLACK_S &&
+            (shown == NULL || (!shown->check.lacks_space && check->end_s > shown->check.end_s));
+        if (is_used && (is_newer || check->lacks_space)) {
             shown = place;
         }
     }
     const struct backup_check check = shown != NULL ? shown->check : (struct backup_check){0};
     if (check.status != 0 &&
-        check.status != metric_get(&node->metrics, METRIC_BACKUP_CHECK_STATUS)) {
-        log_warn(
-            "backup",
-            "the check of %s failed with status %u: run `payledgerd check --from` there to see why",
-            shown->path, check.status);
+        (check.status != metric_get(&node->metrics, METRIC_BACKUP_CHECK_STATUS) ||
+         check.lacks_space != metric_get(&node->metrics, METRIC_BACKUP_CHECK_NO_SPACE))) {
+        log_warn("backup", "the check of %s failed with status %u: %s", shown->path, check.status,
+                 check.lacks_space ? "its volume has too little free space for --full"
+                                   : "run `payledgerd check --from` there to see why");
     }
+    metric_set(&node->metrics, METRIC_BACKUP_CHECK_NO_SPACE, check.lacks_space);
     metric_set(&node->metrics, METRIC_BACKUP_CHECK_STATUS, check.status);
     metric_set(&node->metrics, METRIC_BACKUP_CHECK_TIME, check.end_s);
 }

@@ -161,7 +161,9 @@
     METRIC(BACKUP_CHECK_TIME, "payledger_backup_check_timestamp_seconds", GAUGE,                   \
            "When the last check of this node's backup ended; 0 if none is recorded")               \
     METRIC(BACKUP_CHECK_STATUS, "payledger_backup_check_status", GAUGE,                            \
-           "Exit status of that check; 0 if it passed")
+           "Exit status of that check; 0 if it passed")                                            \
+    METRIC(BACKUP_CHECK_NO_SPACE, "payledger_backup_check_no_space", GAUGE,                        \
+           "1 if the last check of this node's backup failed only for lack of space")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

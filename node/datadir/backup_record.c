@@ -5,6 +5,7 @@
 #include "node/datadir/backup_record.h"
 
 #include "base/check.h"
+#include "base/system/log.h"
 #include "node/datadir/note.h"
 
 #include <errno.h>
@@ -20,19 +21,22 @@ enum {
     PLACES_BYTES_MAX = NOTE_BYTES_MAX - 384, /* the rest is for the head, trailer and checksum */
     TRAILER_MARK = PATH_BYTES_MAX            /* no path is so long */
 };
+enum { CHECK_LACKS_SPACE = 2 }; /* in place of is_full */
 
 void backup_check_write(struct buffer *out, const struct backup_check *check)
 {
     write_u64(out, check->end_s);
     write_u8(out, check->status);
-    write_u8(out, check->is_full);
+    write_u8(out, check->lacks_space ? CHECK_LACKS_SPACE : check->is_full);
 }
 
 struct backup_check backup_check_read(struct reader *reader)
 {
     struct backup_check check = {.end_s = read_u64(reader)};
     check.status = read_u8(reader);
-    check.is_full = read_u8(reader) == 1;
+    const uint8_t kind = read_u8(reader);
+    check.is_full = kind != 0;
+    check.lacks_space = kind == CHECK_LACKS_SPACE;
     return reader->failed ? (struct backup_check){0} : check;
 }
 
@@ -163,8 +167,15 @@ bool backup_check_replaces(const struct backup_check *check, const struct backup
 {
     const bool is_later = check->end_s >= old->end_s || old->end_s > now_s + BACKUP_CLOCK_SLACK_S;
     const bool is_same = check->end_s == old->end_s && check->status == old->status &&
-                         check->is_full == old->is_full;
-    return is_later && !is_same && (check->is_full || !old->is_full || old->status == 0);
+                         check->is_full == old->is_full && check->lacks_space == old->lacks_space;
+    if (!is_later || is_same) {
+        return false;
+    }
+    if (check->lacks_space) {
+        return !old->is_full || old->status != EXIT_DATA;
+    }
+    return check->is_full || !old->is_full || old->status == 0 ||
+           (old->lacks_space && check->status != 0);
 }
 
 enum status backup_record_check(int dir_fd, const struct backup_state *directory,

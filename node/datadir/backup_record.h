@@ -25,6 +25,7 @@ struct backup_check {
     uint64_t end_s; /* 0: there was none */
     uint8_t status; /* its exit status */
     bool is_full;
+    bool lacks_space; /* a full check found intact files, and no space to rebuild the ledger */
 };
 
 struct backup_place {
@@ -54,7 +55,8 @@ enum status MUST_CHECK backup_record_put(int dir_fd, const struct backup_place *
 enum status MUST_CHECK backup_record_check(int dir_fd, const struct backup_state *directory,
                                            const struct backup_check *check, uint64_t now_s);
 
-/* Does `check` replace `old`? Only a full check can clear the failure of a full check. */
+/* Does `check` replace `old`? Only a full check can clear the failure of a full check. A lack of
+ * space never hides corruption. */
 bool backup_check_replaces(const struct backup_check *check, const struct backup_check *old,
                            uint64_t now_s);
 void backup_check_write(struct buffer *out, const struct backup_check *check);

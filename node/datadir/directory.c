@@ -179,17 +179,27 @@ static bool link_remove(const char *path)
     return lstat(path, &about) == 0 && S_ISLNK(about.st_mode) && unlink(path) == 0;
 }
 
+static void entry_remove(const char *path, const char *name)
+{
+    char file[PATH_BYTES_MAX + 64];
+    (void)snprintf(file, sizeof(file), "%s/%s", path, name);
+    (void)remove(file);
+}
+
+void directory_unlink_ledger(const char *path)
+{
+    entry_remove(path, "data.mdb");
+    entry_remove(path, "lock.mdb");
+}
+
 void directory_remove_ledger(const char *path)
 {
-    static const char *const names[] = {"data.mdb", "lock.mdb", DIRECTORY_REBUILT, DIRECTORY_LOST};
-    char file[PATH_BYTES_MAX + 64];
     if (link_remove(path)) {
         return;
     }
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        (void)snprintf(file, sizeof(file), "%s/%s", path, names[i]);
-        (void)remove(file);
-    }
+    directory_unlink_ledger(path);
+    entry_remove(path, DIRECTORY_REBUILT);
+    entry_remove(path, DIRECTORY_LOST);
     (void)rmdir(path);
 }
 

@@ -59,6 +59,9 @@ struct directory_space {
 /* Of the directory's file system. Both are UINT64_MAX if it reports no size. */
 struct directory_space directory_space(const char *path);
 
+/* Removes only LMDB's files. An open ledger keeps working, and its space is freed however the
+ * process ends. */
+void directory_unlink_ledger(const char *path);
 /* Removes a directory with LMDB's files and nothing else in it; what is not there is fine. */
 void directory_remove_ledger(const char *path);
 /* The same with whatever files are in it. */

@@ -299,10 +299,19 @@ static int64_t backup_bad(const struct seen *seen, const struct cluster_node *no
 {
     (void)seen;
     const uint64_t status = node->counters[METRIC_BACKUP_CHECK_STATUS];
+    if (status != 0 && node->counters[METRIC_BACKUP_CHECK_NO_SPACE] != 0) {
+        append(text, PROBLEM_TEXT_BYTES,
+               "node %u's backup has intact files, but too little free space for a full check: "
+               "enlarge its volume, and check it again",
+               node->id);
+        return 1;
+    }
     append(text, PROBLEM_TEXT_BYTES,
            "the last check of node %u's backup failed with status %" PRIu64
-           ", and the node's log names the directory: repair it, and check it again",
-           node->id, status);
+           ", and the node's log names the directory: %s",
+           node->id, status,
+           status == EXIT_DISK ? "check it again to see the system's error"
+                               : "repair it, and check it again");
     return status != 0 ? 1 : 0;
 }
 

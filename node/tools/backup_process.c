@@ -79,6 +79,7 @@ void backup_signals_defer(bool deferred)
 void backup_signals_remove(const char *ledger_path)
 {
     atomic_store(&temporary, ledger_path);
+    signals_catch();
 }
 
 /* Each process that has the ledger open locks byte 0, and each reader the byte at its id. */

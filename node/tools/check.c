@@ -13,6 +13,7 @@
 #include "node/datadir/fault.h"
 #include "node/datadir/file_system.h"
 #include "node/datadir/replay_marker.h"
+#include "node/tools/backup_process.h"
 #include "node/tools/survivor.h"
 
 #include <errno.h>
@@ -91,13 +92,12 @@ static enum exit_status rebuild(const struct config *config, struct ledger *ledg
         (void)snprintf(error, error_size, "%s", what);
         return EXIT_DISK;
     }
+    directory_unlink_ledger(path);
     const enum status status = ledger_rebuild(ledger, rebuilt, what, sizeof(what));
     progress_clear(&progress);
+    const char *why = what[0] != '\0' ? what : directory_failure_text(path, status);
     ledger_close(rebuilt);
-    return status == STATUS_OK
-               ? EXIT_DONE
-               : failed(status, path, what[0] != '\0' ? what : directory_failure_text(path, status),
-                        error, error_size);
+    return status == STATUS_OK ? EXIT_DONE : failed(status, path, why, error, error_size);
 }
 
 /* Of a ledger in an earlier store format, a start or a restore uses only the journal. */
@@ -127,11 +127,13 @@ static enum exit_status rebuild_beside(const struct config *config, const struct
     if (!directory_make(path)) {
         return failed(STATUS_IO, path, strerror(errno), error, error_size);
     }
+    backup_signals_remove(path);
     const enum exit_status result =
         ledger != NULL
             ? rebuild(config, ledger, path, error, error_size)
             : journal_check(config, datadir_ledger_path(dir), path, position, error, error_size);
     directory_remove_ledger(path);
+    backup_signals_remove(NULL);
     return result;
 }
 

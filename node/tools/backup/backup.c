@@ -120,7 +120,7 @@ static enum exit_status end_find(struct backup *backup, struct archive_piece *en
     }
     const enum exit_status status = backup_files_read(&backup->files, backup->files.count - 1, end);
     if (status != EXIT_DONE) {
-        backup_watch_checked(path, status, false); /* a check would fail here too */
+        backup_watch_checked(path, status, false, false); /* a check would fail here too */
         return tell(status, "", backup->files.error);
     }
     if (!digest_equal(&end->cluster_id, &backup->identity.self.cluster_id)) {

@@ -221,7 +221,7 @@ void backup_watch_end(struct backup_watch *watch, uint64_t seq, bool is_complete
     }
 }
 
-void backup_watch_checked(const char *from, enum exit_status status, bool is_full)
+void backup_watch_checked(const char *from, enum exit_status status, bool is_full, bool lacks_space)
 {
     char data[PATH_BYTES_MAX];
     /* The other statuses say nothing about the backup. */
@@ -230,8 +230,10 @@ void backup_watch_checked(const char *from, enum exit_status status, bool is_ful
     if (fd < 0) {
         return;
     }
-    const struct backup_check check = {
-        .end_s = now_s(), .status = (uint8_t)status, .is_full = is_full};
+    const struct backup_check check = {.end_s = now_s(),
+                                       .status = (uint8_t)status,
+                                       .is_full = is_full,
+                                       .lacks_space = lacks_space};
     const struct backup_check old = checked_read(fd);
     if (source_read(fd, data) && backup_check_replaces(&check, &old, check.end_s)) {
         struct buffer bytes;

@@ -31,6 +31,7 @@ void backup_watch_check_begin(const char *from);
 
 /* Records the result of a check in the backup, and in the record of the node that wrote the backup
  * if that node is on this machine. Otherwise the next run carries the result there. */
-void backup_watch_checked(const char *from, enum exit_status status, bool is_full);
+void backup_watch_checked(const char *from, enum exit_status status, bool is_full,
+                          bool lacks_space);
 
 #endif

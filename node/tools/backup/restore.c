@@ -11,6 +11,7 @@
 #include "node/tools/backup/backup_files.h"
 #include "node/tools/backup/backup_watch.h"
 #include "node/tools/backup/restore_later.h"
+#include "node/tools/backup_process.h"
 #include "node/tools/check.h"
 #include "node/tools/survivor.h"
 
@@ -20,11 +21,13 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 /* The first map of a full check. A ledger of payments takes a fifth more than its records. */
 enum { CHECK_MAP_TIMES = 2, CHECK_MAP_SPARE_BYTES = 64 * 1024 * 1024 };
+/* A full check leaves a tenth of the volume free. The bound is hours of a busy ledger's backup. */
+enum { CHECK_RESERVE_PARTS = 10, CHECK_RESERVE_BYTES_MAX = 1024 * 1024 * 1024 };
+enum { CHECK_LOOK_RECORDS = 10000 }; /* between two looks at the free space */
 
 struct restore {
     struct backup_files files;
@@ -34,8 +37,10 @@ struct restore {
     uint64_t map_bytes;
     struct position begin; /* what the ledger has already */
     struct position end;
-    bool stopped; /* before the backup's own end */
-    bool is_full; /* the map had no room for the ledger */
+    bool stopped;           /* before the backup's own end */
+    bool is_full;           /* the map had no room for the ledger */
+    bool lacks_space;       /* the disk had none */
+    uint64_t reserve_bytes; /* the space that a full check leaves free; otherwise 0 */
     struct progress progress;
     struct uncovered uncovered;
     enum exit_status status;
@@ -52,6 +57,7 @@ static enum exit_status failed(struct restore *restore, enum exit_status status,
 static enum exit_status write_failed(struct restore *restore, enum status status)
 {
     restore->is_full = status == STATUS_MAP_FULL;
+    restore->lacks_space = status == STATUS_FULL || directory_is_full(restore->path, status);
     (void)snprintf(restore->files.error, sizeof(restore->files.error),
                    "%s: cannot write the ledger: %s", restore->path,
                    directory_failure_text(restore->path, status));
@@ -114,6 +120,14 @@ static void replayed_show(void *data, uint64_t seq)
     progress_show(&restore->progress, seq - restore->begin.seq);
 }
 
+/* The map keeps a full check out of the reserve, but other writers may use it up. */
+static bool reserve_is_used(const struct restore *restore, const struct archive_piece *piece)
+{
+    return restore->ledger != NULL && restore->reserve_bytes > 0 &&
+           (piece->first - 1) / CHECK_LOOK_RECORDS != piece->last / CHECK_LOOK_RECORDS &&
+           directory_space(restore->path).free_bytes < restore->reserve_bytes / 2;
+}
+
 /* Reads the new records of a file, which must continue the digest `before`, and replays them if
  * there is a ledger. *stopped: the file goes beyond the wanted point. */
 static enum exit_status piece_take(struct restore *restore, uint32_t index,
@@ -127,6 +141,9 @@ static enum exit_status piece_take(struct restore *restore, uint32_t index,
     }
     if (piece->last < restore->begin.seq) {
         return EXIT_DONE; /* an early part of a merged file that was bypassed */
+    }
+    if (reserve_is_used(restore, piece)) {
+        return write_failed(restore, STATUS_FULL);
     }
     const bool overlaps = piece->first <= restore->begin.seq;
     archive_skip(piece, restore->begin.seq);
@@ -219,6 +236,7 @@ static bool target_open(struct restore *restore, const char *path, char *error, 
     }
     if (status != STATUS_OK) {
         restore->status = datadir_exit(status);
+        restore->lacks_space = status == STATUS_FULL || directory_is_full(path, status);
         if (status == STATUS_NO_MEMORY) {
             (void)snprintf(error, error_size,
                            "%s: cannot map %llu MiB of address space for the ledger: check "
@@ -227,6 +245,9 @@ static bool target_open(struct restore *restore, const char *path, char *error, 
             restore->status = EXIT_DISK;
         }
         return false;
+    }
+    if (restore->reserve_bytes > 0) {
+        directory_unlink_ledger(path);
     }
     restore->path = path;
     restore->begin = ledger_written(restore->ledger);
@@ -386,23 +407,22 @@ enum exit_status restore_survivor(const struct config *config, const char *from)
 /* Accounts take more room than payments, so the map doubles for as long as the disk has room. */
 static void check_rebuild(struct restore *restore, const char *path, char *error, size_t error_size)
 {
-    char file[PATH_BYTES_MAX + 32];
-    char lock[PATH_BYTES_MAX + 32];
-    struct position end;
-    struct statvfs disk;
-    (void)snprintf(file, sizeof(file), "%s/data.mdb", path);
-    restore->map_bytes =
+    directory_unlink_ledger(path); /* of a check that was killed */
+    const struct directory_space space = directory_space(path);
+    const uint64_t part = space.total_bytes / CHECK_RESERVE_PARTS;
+    restore->reserve_bytes = part < CHECK_RESERVE_BYTES_MAX ? part : CHECK_RESERVE_BYTES_MAX;
+    const uint64_t room = space.free_bytes > restore->reserve_bytes
+                              ? (space.free_bytes - restore->reserve_bytes) >> 20 << 20
+                              : 0;
+    uint64_t wanted =
         (CHECK_MAP_TIMES * backup_files_size(&restore->files) >> 20 << 20) + CHECK_MAP_SPARE_BYTES;
-    (void)snprintf(lock, sizeof(lock), "%s/lock.mdb", path);
-    (void)unlink(file); /* of a check that was killed */
-    (void)unlink(lock);
-    for (bool again = true; again; restore->map_bytes *= 2) {
+    for (restore->is_full = true; restore->is_full && restore->map_bytes < room; wanted *= 2) {
         restore->is_full = false;
-        (void)ledger_fill(restore, path, &end, error, error_size);
-        (void)unlink(file);
-        again = restore->is_full && statvfs(path, &disk) == 0 &&
-                (uint64_t)disk.f_bavail * disk.f_frsize > restore->map_bytes;
+        restore->map_bytes = wanted < room ? wanted : room;
+        (void)ledger_fill(restore, path, &(struct position){0}, error, error_size);
+        directory_unlink_ledger(path);
     }
+    restore->lacks_space = restore->lacks_space || restore->is_full;
 }
 
 /* False if it could not begin, which says nothing about the backup. */
@@ -413,10 +433,11 @@ static bool check_full(struct restore *restore, const char *from, char *error, s
     (void)snprintf(path, sizeof(path), "%s/ledger.check", from);
     const int fd = directory_make(path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     if (fd < 0) {
+        restore->lacks_space = errno == ENOSPC || errno == EDQUOT;
         restore->status = EXIT_DISK;
         (void)snprintf(error, error_size, "%s: %s. --full needs a writable backup directory", path,
                        strerror(errno));
-        return false;
+        return restore->lacks_space;
     }
     /* What an interrupted check of root leaves must not stop the owner's next one. */
     if (geteuid() == 0 && stat(from, &owner) == 0) {
@@ -426,25 +447,39 @@ static bool check_full(struct restore *restore, const char *from, char *error, s
         restore->status = EXIT_AGAIN;
         (void)snprintf(error, error_size, "%s: in use by another check. Try again later", path);
     } else {
+        backup_signals_remove(path);
         check_rebuild(restore, path, error, error_size);
+        backup_signals_remove(NULL);
         directory_remove_ledger(path);
     }
     (void)close(fd);
     return true;
 }
 
-static enum exit_status files_check(const char *from, bool full, bool *has_run)
+static enum exit_status files_check(const char *from, bool *full, bool *has_run, bool *lacks_space)
 {
     struct restore restore = {.until = {UINT64_MAX, INT64_MAX}};
     char error[BACKUP_ERROR_BYTES] = "";
     if (restore_open(&restore, from) != EXIT_DONE && !restore.files.is_empty) {
         return restore_end(&restore, restore.files.error);
     }
-    if (full && !restore.files.is_empty) {
+    if (*full && !restore.files.is_empty) {
         *has_run = check_full(&restore, from, error, sizeof(error));
-    } else {
+    }
+    if (!*full || restore.files.is_empty || restore.lacks_space) {
+        restore.ledger = NULL;
         restore.status = pieces_take(&restore);
         (void)snprintf(error, sizeof(error), "%s", restore.files.error);
+    }
+    *lacks_space = restore.lacks_space && restore.status == EXIT_DONE;
+    *full = *full && (*lacks_space || !restore.lacks_space); /* or a plain check has failed */
+    if (*lacks_space) {
+        restore.status = EXIT_DISK;
+        (void)snprintf(error, sizeof(error),
+                       "%s: not enough free space for the temporary ledger of --full. The backup's "
+                       "files are intact up to seq %llu. Free some space or enlarge the volume: "
+                       "see docs/operations/backup-size.md",
+                       from, (unsigned long long)restore.end.seq);
     }
     if (restore.status == EXIT_DONE) {
         end_print(&restore.end, from);
@@ -456,9 +491,10 @@ enum exit_status restore_check(const char *from, bool full)
 {
     backup_watch_check_begin(from);
     bool has_run = true;
-    const enum exit_status status = files_check(from, full, &has_run);
+    bool lacks_space = false;
+    const enum exit_status status = files_check(from, &full, &has_run, &lacks_space);
     if (has_run) {
-        backup_watch_checked(from, status, full);
+        backup_watch_checked(from, status, full, lacks_space);
     }
     return status;
 }

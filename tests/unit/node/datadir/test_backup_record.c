@@ -73,11 +73,19 @@ static void only_a_later_check_of_the_same_depth_clears_a_failure(void **state)
 {
     (void)state;
     const struct backup_check failed = {.end_s = 1000, .status = 65, .is_full = true};
-    assert_false(backup_check_replaces(&(struct backup_check){1001, 0, false}, &failed, 1001));
-    assert_false(backup_check_replaces(&(struct backup_check){999, 0, true}, &failed, 1001));
-    assert_true(backup_check_replaces(&(struct backup_check){1001, 0, true}, &failed, 1001));
+    assert_false(
+        backup_check_replaces(&(struct backup_check){1001, 0, false, false}, &failed, 1001));
+    assert_false(backup_check_replaces(&(struct backup_check){999, 0, true, false}, &failed, 1001));
+    assert_true(backup_check_replaces(&(struct backup_check){1001, 0, true, false}, &failed, 1001));
     /* The failed one had a clock that was ahead. */
-    assert_true(backup_check_replaces(&(struct backup_check){500, 0, true}, &failed, 500));
+    assert_true(backup_check_replaces(&(struct backup_check){500, 0, true, false}, &failed, 500));
+    const struct backup_check no_space = {1001, 74, true, true};
+    assert_false(backup_check_replaces(&no_space, &failed, 1001));
+    assert_true(
+        backup_check_replaces(&no_space, &(struct backup_check){1000, 74, true, false}, 1001));
+    assert_false(backup_check_replaces(&(struct backup_check){.end_s = 1002}, &no_space, 1002));
+    assert_true(
+        backup_check_replaces(&(struct backup_check){1002, 65, false, false}, &no_space, 1002));
 }
 
 int main(void)
