@@ -48,6 +48,8 @@ func (s *issuer) reply(ctx context.Context, m message) string {
 		return "invalid: " + err.Error()
 	case err != nil:
 		return "repeat: " + err.Error() // the money may have moved, so this is not a decline
+	case r.Declined != "" && !types[m.Type].declinable:
+		return "invalid: a different message was booked with this type and id"
 	case r.Declined != "":
 		return "declined: " + string(r.Declined)
 	case r.Approved < m.cents():
@@ -68,14 +70,14 @@ func (s *issuer) book(ctx context.Context, m message) (receipt, error) {
 		err = p.attempt(ctx)
 		switch refused := refusal(err); {
 		case errors.Is(err, errRace):
-		case refused.Code == payledger.CodeReferenceConflict: // another message has this number
-			return receipt{Declined: refused.Code}, nil
+		case refused.Code == payledger.CodeReferenceConflict:
+			return p.withoutReceipt(ctx)
 		case refused.Code == "", isMalformed(refused.Code), next.Declined != "":
 			return p.receipt, err
 		case types[m.Type].declinable && m.Partial && cents(refused.Available) > 0:
 			next.Approved -= cents(refused.Needed.Sub(refused.Available))
 		case types[m.Type].declinable:
-			next.Approved, next.Declined = 0, refused.Code
+			next.Declined = refused.Code
 		case refused.Code == payledger.CodeAccountNotFound, refused.Code == payledger.CodeAccountClosed:
 			inSuspense = true
 		case refused.Code == payledger.CodeHoldEnded, refused.Code == payledger.CodeExceedsOriginal:
@@ -85,6 +87,22 @@ func (s *issuer) book(ctx context.Context, m message) (receipt, error) {
 		}
 	}
 	return receipt{}, err
+}
+
+// withoutReceipt handles a message whose reference is in use. Either another message has its number,
+// or the programme booked it before it kept receipts, under an id from the message.
+func (p *plan) withoutReceipt(ctx context.Context) (receipt, error) {
+	m := p.Message
+	found, err := p.client.Payment.Get(ctx, payledger.PaymentGetParams{Reference: m.reference()})
+	if err != nil {
+		return receipt{}, err
+	}
+	if leg := found.Legs[0]; found.ID != p.id(m.Type, m.ID) && found.ID != p.id("unauthorized_"+m.Type, m.ID) ||
+		cents(leg.Amount) != m.cents() || !p.inSuspense && leg.Debit != p.card && leg.Credit != p.card ||
+		types[m.Type].needsOriginal && found.Original != p.holdID {
+		p.Declined = payledger.CodeReferenceConflict
+	}
+	return p.receipt, nil
 }
 
 var errRace = errors.New("another process has booked a related message")
@@ -105,7 +123,7 @@ func (p *plan) attempt(ctx context.Context) error {
 			Debit: received, Credit: handled, Amount: payledger.Units(1)})
 	}
 	if first, isDuplicate := p.find(p.Message.Type, p.Message.ID); isDuplicate {
-		if fmt.Sprint(first.Message) != fmt.Sprint(p.Message) {
+		if !p.Message.repeats(first.Message) {
 			first.Declined = payledger.CodeIdempotencyMismatch
 		}
 		p.receipt = first
@@ -115,6 +133,9 @@ func (p *plan) attempt(ctx context.Context) error {
 		if err := p.decide(ctx); err != nil {
 			return err
 		}
+	}
+	if p.Declined != "" {
+		p.Approved = 0
 	}
 	p.Attempt = payledger.NewID()
 	for i := range batch {

@@ -142,19 +142,49 @@ func TestAClosedOrUnknownCardIsBookedInSuspense(t *testing.T) {
 
 func TestAMessageWithAnOriginalNeedsNoCard(t *testing.T) {
 	w := newWorld(t, 10000)
-	w.issuer.reply(ctx, parse("authorization a 50", "7"))
-	for _, line := range []string{"increment i>a 10", "clearing c>a 40", "refund r>c 45", "partial_reversal p>a 5"} {
-		m := parse(line, "7")
-		m.Card = ""
-		w.issuer.reply(ctx, m)
+	send := func(wanted string, lines ...string) {
+		for _, line := range lines {
+			m := parse(line, "7")
+			if m.Original != "" {
+				m.Card = ""
+			}
+			if got := w.issuer.reply(ctx, m); !strings.HasPrefix(got, wanted) {
+				t.Errorf("%s: %s", line, got)
+			}
+		}
 	}
-	w.expect(10500, 1500, 9500)
+	send("repeat", "increment i>a 10", "clearing c>a 40", "refund r>c 45", "advice v>a 1")
+	send("declined", "authorization b 500")
+	send("approved", "refund_reversal x>r 1", "authorization a 50", "increment i>a 10", "clearing c>a 40",
+		"refund r>c 45", "partial_reversal p>a 5", "clearing d>b 2", "authorization z 0", "clearing e>z 3")
+	w.send("clearing", "7c", "7a", 4000, "approved")
+	w.expect(9900, 1500, 9000)
+}
+
+func TestSetUpCompletesAProgramme(t *testing.T) {
+	w := newWorld(t, 1)
+	check(setLimit(ctx, w.admin, "basic", 700))
+	must(w.admin.User.Update(ctx, payledger.UserUpdateParams{ID: "issuer", Accounts: []string{"card:*", network}}))
+	must(setUp(ctx, w.admin))
+	w.send("refund", "r", "", 5, "approved")
+	w.expect(6, 0, 700)
+}
+
+func TestAPaymentWithoutAReceiptIsNotRepeated(t *testing.T) {
+	w := newWorld(t, 1000)
+	must(w.admin.Pay(ctx, payledger.PayParams{ID: w.issuer.id("unauthorized_clearing", "c"), Reference: "clearing c",
+		Debit: "card:7", Credit: network, Amount: payledger.Units(300)}))
+	w.send("clearing", "c", "", 300, "approved")
+	w.send("clearing", "c", "", 301, "invalid")
+	w.expect(700, 0, 14700)
 }
 
 func TestTheKeyCannotFillACard(t *testing.T) {
 	w := newWorld(t, 1)
 	w.issue("8", 1)
 	w.send("refund", "r1", "", dailyCreditsMax, "approved")
+	must(w.admin.Pay(ctx, payledger.PayParams{ID: payledger.NewID(), Debit: suspense, Credit: "card:8",
+		Amount: payledger.Units(dailyCreditsMax / 10)}))
 	for _, source := range []string{"bank", network, suspense, corrections, "card:8", received} {
 		_, err := w.issuer.client.Pay(ctx, payledger.PayParams{ID: payledger.NewID(), Debit: source,
 			Credit: "card:7", Amount: payledger.Units(1), Force: true})
@@ -182,8 +212,9 @@ func TestADuplicateClearingIsBookedOnce(t *testing.T) {
 	w := newWorld(t, 10000)
 	w.send("authorization", "a", "", 5000, "approved")
 	w.send("clearing", "c", "a", 5000, "approved")
-	w.send("clearing", "c", "a", 5001, "declined: idempotency_mismatch")
-	w.send("clearing", "c", "", 5000, "declined: idempotency_mismatch")
+	w.send("clearing", "c", "a", 5001, "invalid")
+	w.send("clearing", "c", "", 5000, "invalid")
+	w.send("authorization", "a", "", 5001, "declined: idempotency_mismatch")
 	w.expect(5000, 0, 10000)
 }
 

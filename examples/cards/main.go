@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	setsUp = flag.Bool("set-up", false, "create the programme, and print the issuer's API key")
+	setsUp = flag.Bool("set-up", false, "create or complete the programme, and print a new API key of the issuer")
 	issue  = flag.String("issue", "", "issue this card")
 	freeze = flag.String("freeze", "", "freeze this card")
 	move   = flag.String("move", "", "move this card to -tier")

@@ -72,10 +72,16 @@ func (m message) validate() error {
 }
 
 func (m message) cents() int64 {
-	if m.Amount == nil || m.Type == "reversal" {
+	if m.Amount == nil || m.Type == "reversal" && cents(m.Amount) == 0 {
 		return centsMax // everything
 	}
 	return cents(m.Amount)
+}
+
+// repeats reports whether the message says the same as an earlier one with its type and number.
+func (m message) repeats(first message) bool {
+	return m.Original == first.Original && m.cents() == first.cents() && m.Final == first.Final &&
+		m.Partial == first.Partial && (m.Card == first.Card || m.Card == "" || first.Card == "")
 }
 
 func (m message) reference() string { return m.Type + " " + m.ID }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 
 	"payledger"
 )
@@ -18,6 +19,7 @@ type plan struct {
 	original *payledger.PaymentGetResult // the hold or posted payment that the message refers to, or nil
 	holdID   string
 	held     int64
+	hasHold  bool // a receipt names the hold
 }
 
 func (p *plan) decide(ctx context.Context) error {
@@ -28,9 +30,7 @@ func (p *plan) decide(ctx context.Context) error {
 	case "authorization", "advice":
 		p.authorize()
 	case "increment":
-		if _, reversed := p.find("increment_reversal", m.ID); !reversed && p.Approved > 0 {
-			p.add(payledger.BatchItem{Raise: p.holdID, Amount: payledger.Units(p.Approved)})
-		}
+		p.increment()
 	case "increment_reversal":
 		increment, _ := p.find("increment", m.ID)
 		p.setHold(p.held - increment.Approved)
@@ -39,7 +39,7 @@ func (p *plan) decide(ctx context.Context) error {
 	case "reversal", "partial_reversal", "clearing_reversal", "refund_reversal", "chargeback_reversal":
 		p.reverse()
 	}
-	if types[p.Message.Type].declinable && len(p.payments) == 0 {
+	if types[p.Message.Type].declinable && len(p.payments) == 0 && p.Declined == "" {
 		return p.verify(ctx)
 	}
 	return nil
@@ -48,14 +48,18 @@ func (p *plan) decide(ctx context.Context) error {
 // load reads the original, and chooses the card's account.
 func (p *plan) load(ctx context.Context) error {
 	m := p.Message
-	p.holdID = p.id("authorization", m.authorization())
+	p.card, p.holdID = "card:"+m.Card, p.id("authorization", m.authorization())
 	for _, r := range p.earlier {
 		if r.Hold != "" {
-			p.holdID = r.Hold
+			p.holdID, p.hasHold = r.Hold, true
+		}
+		if p.card == "card:" {
+			p.card += r.Message.Card
 		}
 	}
 	var candidates []payledger.PaymentGetParams
-	if m.Type == "advice" || types[m.Type].needsOriginal || m.Type == "clearing" && m.Original != "" {
+	if m.Type == "advice" || types[m.Type].needsOriginal || m.Type == "clearing" && m.Original != "" ||
+		m.Type == "authorization" && p.hasHold {
 		candidates = []payledger.PaymentGetParams{{ID: p.holdID}}
 	} else if m.Type == "refund" || m.Type == "chargeback" {
 		candidates = []payledger.PaymentGetParams{{Reference: "clearing " + m.Original}, {Reference: "purchase " + m.Original}}
@@ -63,7 +67,6 @@ func (p *plan) load(ctx context.Context) error {
 	if kind := types[m.Type].reverses; kind != "" {
 		candidates = append(candidates, payledger.PaymentGetParams{Reference: kind + " " + m.Original})
 	}
-	p.card = "card:" + m.Card
 	for _, candidate := range candidates {
 		found, err := p.client.Payment.Get(ctx, candidate)
 		if refusal(err).Code == payledger.CodeNotFound || err == nil && found.Status == payledger.StatusRefused {
@@ -82,16 +85,19 @@ func (p *plan) load(ctx context.Context) error {
 		}
 		break
 	}
-	if p.card == "card:" && !types[m.Type].needsOriginal {
-		return invalid("the message has no card, and no known original")
-	}
-	if p.inSuspense {
+	switch {
+	case p.inSuspense:
 		p.card = suspense
+	case p.card != "card:":
+	case m.Original == "":
+		return invalid("the message has neither a card nor an original")
+	case types[m.Type].reverses == "" && m.Type != "increment_reversal": // a reversal waits in its receipt
+		return errors.New("the original has not arrived: send the message later, or with its card")
 	}
 	return nil
 }
 
-// authorize holds the amount, less what the messages that overtook this one have used or freed.
+// authorize holds the amount, as changed by the messages that overtook this one.
 func (p *plan) authorize() {
 	wanted, isUpdate := p.Approved, p.Message.Type == "advice" && p.Message.Original != ""
 	for _, r := range p.earlier {
@@ -100,9 +106,49 @@ func (p *plan) authorize() {
 			return
 		case m.Type == "clearing", m.Type == "partial_reversal" && (p.original == nil || !isUpdate):
 			wanted -= r.Approved
+		case m.Type == "increment" && !isUpdate && p.stands(r):
+			wanted += r.Approved
 		}
 	}
 	p.setHold(wanted)
+}
+
+// increment raises the hold. It starts one if the authorization is still on its way, or is used up.
+func (p *plan) increment() {
+	var authorized, cleared int64
+	var isAdvised, isDeclined, isOver bool
+	for _, r := range p.earlier {
+		switch m := r.Message; {
+		case m.Type == "reversal", m.Type == "purchase", m.Type == "clearing" && m.Final:
+			isOver = true
+		case m.Type == "advice":
+			authorized, isAdvised, isDeclined = r.Approved, true, false
+		case m.Type == "authorization" && !isAdvised:
+			authorized, isDeclined = authorized+r.Approved, r.Declined != ""
+		case m.Type == "increment" && p.stands(r):
+			authorized += r.Approved
+		case m.Type == "partial_reversal":
+			authorized -= r.Approved
+		case m.Type == "clearing":
+			cleared += r.Approved
+		}
+	}
+	switch {
+	case !p.stands(p.receipt) || p.Approved == 0:
+	case p.held > 0, p.original != nil && (authorized > cleared || !p.hasHold): // the ledger refuses an expired hold
+		p.add(payledger.BatchItem{Raise: p.holdID, Amount: payledger.Units(p.Approved)})
+	case isOver:
+		p.Declined = payledger.CodeHoldEnded
+	case isDeclined:
+		p.Declined = payledger.CodeOriginalDiffers
+	default:
+		p.setHold(p.Approved + least(0, authorized-cleared))
+	}
+}
+
+func (p *plan) stands(increment receipt) bool {
+	_, isReversed := p.find("increment_reversal", increment.Message.ID)
+	return !isReversed
 }
 
 func (p *plan) setHold(wanted int64) {
@@ -145,6 +191,8 @@ func (p *plan) reverse() {
 	case p.Message.Original == "":
 		p.undo(kind, p.Approved)
 	case p.original == nil:
+	case p.original.Kind == payledger.KindHold && p.Message.Type == "reversal":
+		p.setHold(0)
 	case p.original.Kind == payledger.KindHold:
 		p.setHold(p.held - p.Approved)
 	default:

@@ -10,7 +10,7 @@ import (
 const (
 	currency    = "EUR"
 	holdSeconds = 7 * 24 * 3600
-	// dailyCreditsMax is how many cents the issuer's key can put on all cards together in a day.
+	// dailyCreditsMax is how many cents the network can put on all cards together in a day.
 	dailyCreditsMax = 10_000_000
 
 	network     = "network"     // what the programme owes the card network
@@ -23,8 +23,8 @@ const (
 // monthlyLimits has the first limit of each tier, in cents. New cards have the tier basic.
 var monthlyLimits = map[string]int64{"basic": 15000, "verified": 90000}
 
-// setUp creates the accounts, the limits and the issuer's user, and returns that user's API key.
-// It needs an administrator.
+// setUp creates the accounts, the limits and the issuer's user, and returns a new API key of that user.
+// It needs an administrator. On an existing programme, it adds what is missing.
 func setUp(ctx context.Context, admin *payledger.Client) (string, error) {
 	if _, err := admin.Currency.Define(ctx, currency, 2); err != nil {
 		return "", err
@@ -52,23 +52,36 @@ func setUp(ctx context.Context, admin *payledger.Client) (string, error) {
 			Restores:       true,                // a reversal returns to the limit
 			CountsForced:   payledger.Ptr(true), // a clearing counts, and is never refused
 			CountsAllTiers: true})               // a change of tier keeps the month's spending
-		if err != nil {
+		if failed(err) {
 			return "", err
 		}
 	}
 	// The key can overdraw all of its accounts, so only rules stop it from filling a card.
-	for source, most := range map[string]int64{network: dailyCreditsMax, suspense: 0, corrections: 0, "card:*": 0} {
+	for source, most := range map[string]int64{network: dailyCreditsMax, suspense: dailyCreditsMax / 10,
+		corrections: 0, "card:*": 0} {
 		_, err := admin.Rule.Create(ctx, payledger.RuleCreateParams{ID: "from-" + strings.TrimSuffix(source, ":*"),
 			Debit: source, Credit: "card:*", Currency: currency, Max: payledger.Units(most), Per: payledger.LimitPeriodDay})
-		if err != nil {
+		if failed(err) {
 			return "", err
 		}
 	}
-	key, fingerprint := payledger.NewKey()
-	_, err := admin.User.Create(ctx, payledger.UserCreateParams{ID: "issuer", Fingerprint: fingerprint,
-		Role: payledger.UserRolePay, Accounts: []string{"card:*", network, suspense, corrections, received, handled},
+	accounts := []string{"card:*", network, suspense, corrections, received, handled}
+	_, err := admin.User.Create(ctx, payledger.UserCreateParams{ID: "issuer", Role: payledger.UserRolePay, Accounts: accounts,
 		May: []string{payledger.UserPermissionForcePay, payledger.UserPermissionFreeze, payledger.UserPermissionTier}})
+	if failed(err) {
+		return "", err
+	}
+	if _, err := admin.User.Update(ctx, payledger.UserUpdateParams{ID: "issuer", Accounts: accounts}); err != nil {
+		return "", err
+	}
+	key, fingerprint := payledger.NewKey()
+	_, err = admin.Key.Create(ctx, payledger.KeyCreateParams{User: "issuer", Fingerprint: fingerprint})
 	return key, err
+}
+
+// failed accepts a rule or user that exists with other settings.
+func failed(err error) bool {
+	return err != nil && refusal(err).Code != payledger.CodeAlreadyExists
 }
 
 func (s *issuer) issue(ctx context.Context, card string) error {
