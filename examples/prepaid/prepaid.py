@@ -9,12 +9,12 @@ import hashlib
 import json
 import math
 import re
-from datetime import datetime, timezone
+from datetime import datetime, timedelta, timezone
 from typing import Any
 from uuid import UUID
 
 from payledger import Client, Refused, id_from, new_id, new_key
-from payledger.types import Leg, PaymentGetResult
+from payledger.types import Account, Leg, PaymentGetResult
 
 CURRENCY, SCALE = "USD", 2
 USAGE, UNUSED, PROMOTIONS = "revenue:usage", "revenue:unused", "promotions"
@@ -28,6 +28,7 @@ RACE_CODES = ("condition_failed", "insufficient_funds", "account_expired")
 
 # A name that is unique in the service, or a pair of a customer and the customer's own name for it.
 Request = str | tuple[str, str]
+Attempt = tuple[PaymentGetResult | None, str]
 
 
 def set_up(admin: Client) -> str:
@@ -111,9 +112,7 @@ class Prepaid:
         self._sell("pack", customer, charge, cents, until)
 
     def promote(self, customer: str, code: str, cents: int, until: datetime) -> None:
-        running = sum(one["expires_to"] == PROMOTIONS and one["expires_at"] > page["time"]
-                      for page in self._client.account.list(main=main_account(customer)).pages()
-                      for one in page["accounts"])
+        running = len(self._credit(main_account(customer), "promotion"))
         self._grant("promotion", customer, code, cents,
                     until if running < EXACT_PROMOTIONS_MAX else _month_end(until))
 
@@ -133,7 +132,7 @@ class Prepaid:
                 team: Client | None = None) -> None:
         """Raises `Refused` if the request must not run. `team` is a client with a team's key."""
         main = main_account(customer)
-        hold, unused_id = self._find("reserve", request)
+        hold, hold_id = self._hold(request)
         if hold and hold["legs"][-1]["debit"] != main:
             raise Refused(f"another customer has the request {request!r}: name each request with "
                           "a pair (customer, name)", "idempotency_mismatch")
@@ -144,7 +143,7 @@ class Prepaid:
         # This catches a debt that arises just now. A team's key may not test the balance.
         guard: dict[str, Any] = {} if team else {"conditions": [{"account": main, "min": 0}]}
         (team or self._client).reserve(
-            id=hold["id"] if hold else unused_id, debit=main, credit=USAGE, amount=estimate or 1,
+            id=hold["id"] if hold else hold_id, debit=main, credit=USAGE, amount=estimate or 1,
             use_expiring=True, hold_seconds=REQUEST_SECONDS_MAX, **guard)
 
     def settle(self, request: Request, cost: int, used_at: datetime | None = None) -> None:
@@ -156,10 +155,10 @@ class Prepaid:
             self.cancel(request)
             return
         hold = self._get("reserve", request)
-        done, unused_id = self._find("settle", request)
+        done, charge_id = self._find("settle", request)
         try:
             self._client.capture_amount(
-                id=done["id"] if done else unused_id, amount=cost, force=True,
+                id=charge_id, amount=cost, force=True,
                 capture=done["original"] if done else hold["id"],
                 effective_at=done.get("effective_at") if done else used_at)
         except Refused as refusal:
@@ -203,7 +202,8 @@ class Prepaid:
                 break
             sources = [] if kind == "top-up" else [self._unused(bought["credit"])]
             try:
-                self._client.pay(id=unused_id, force=True, metadata={"of": bought["credit"]},
+                self._client.pay(id=unused_id, force=True,
+                                 reference=f"chargeback {bought['credit']} {unused_id}",
                                  legs=_take(cents, [*sources, (main, cents)], CHARGEBACKS),
                                  conditions=[{"account": CHARGEBACKS, "entries": entries}])
                 break
@@ -217,30 +217,48 @@ class Prepaid:
         account = self._client.account.get(id=main_account(customer))
         return account.get("expiring", 0), account["posted"] - account["held"]
 
-    def _find(self, *name: Request) -> tuple[PaymentGetResult | None, str]:
-        """The accepted payment of this name, if any, and the id for a new attempt.
+    def _attempt(self, name: tuple[Request, ...], number: int) -> Attempt:
+        payment_id = id_from(self._namespace, json.dumps([*name, number], default=str))
+        try:
+            return self._client.payment.get(id=payment_id), payment_id
+        except Refused as refusal:
+            if refusal.code != "not_found":
+                raise
+            return None, payment_id
+
+    def _find(self, *name: Request) -> Attempt:
+        """The accepted payment of this name and its id, or None and the id for a new attempt.
 
         A refused id stays refused, so attempts are numbered. All workers arrive at the same id.
+        A client can repeat a refused call without end, so this searches in steps that double.
         """
-        accepted, attempt = None, 0
-        while True:
-            payment_id = id_from(self._namespace, json.dumps([*name, attempt], default=str))
-            try:
-                payment = self._client.payment.get(id=payment_id)
-            except Refused as refusal:
-                if refusal.code != "not_found":
-                    raise
-                return accepted, payment_id
-            if payment["status"] != "refused":
-                accepted = payment
-            attempt += 1
+        refused, unused, unused_id = -1, 0, ""
+        while not unused_id or refused + 1 < unused:
+            number = (refused + unused) // 2 if unused_id else 2 * refused + 2
+            payment, payment_id = self._attempt(name, number)
+            if not payment:
+                unused, unused_id = number, payment_id
+            elif payment["status"] == "refused":
+                refused = number
+            else:
+                return payment, payment_id
+        return None, unused_id
+
+    def _hold(self, request: Request) -> Attempt:
+        """The request's newest hold and its id. After a timeout, the id is that of the next one."""
+        hold, hold_id = self._find("reserve", request)
+        while hold and hold["status"] == "expired":
+            later, hold_id = self._find("restart", hold["id"])
+            if not later:
+                break
+            hold = later
+        return hold, hold_id
 
     def _id(self, *name: Request) -> str:
-        done, unused_id = self._find(*name)
-        return done["id"] if done else unused_id
+        return self._find(*name)[1]
 
     def _get(self, *name: Request) -> PaymentGetResult:
-        if done := self._find(*name)[0]:
+        if done := (self._hold(name[1]) if name[0] == "reserve" else self._find(*name))[0]:
             return done
         raise Refused(f"the ledger has accepted no {name[0]} for {name[-1]!r}", "payment_not_found")
 
@@ -250,13 +268,13 @@ class Prepaid:
         paid, end = kind != "promotion", _seconds(until)
         # The id is outside `customer:`, where a customer's key could open an ordinary account.
         account = f"credit:{label(customer)}:{kind}:{until.date() if paid else end}"
-        done, unused_id = self._find(kind, customer, name)
+        done, grant_id = self._find(kind, customer, name)
         if not done:
             self._client.account.open(
                 id=account, currency=CURRENCY, main=main_account(customer), pays=USAGE,
                 expires_at=datetime.fromtimestamp(end, timezone.utc),
                 expires_to=UNUSED if paid else PROMOTIONS)
-        self._client.pay(id=done["id"] if done else unused_id, debit="bank" if paid else PROMOTIONS,
+        self._client.pay(id=grant_id, debit="bank" if paid else PROMOTIONS,
                          credit=done["legs"][0]["credit"] if done else account, amount=cents)
 
     def _sell(self, kind: str, customer: str, name: str, cents: int, until: datetime) -> None:
@@ -280,9 +298,10 @@ class Prepaid:
             debt = cash["held"] - cash["posted"]
             if debt <= 0 or not cash.get("expiring"):
                 return max(debt, 0)
-            credit = sorted(self._client.account.list(main=main), key=lambda one: one["expires_at"])
+            credit = sorted(self._credit(main, "plan") + self._credit(main, "pack"),
+                            key=lambda one: (one["expires_at"], one["opened_seq"]))
             legs = _take(debt, [(one["id"], one["available"] or 0) for one in credit
-                                if one["expires_to"] == UNUSED and one["state"] == "open"], main)
+                                if one["state"] == "open"], main)
             if not legs and self._client.account.get(id=main)["entries"] == cash["entries"]:
                 break
             try:
@@ -294,15 +313,22 @@ class Prepaid:
                     raise
         return debt
 
+    def _credit(self, main: str, kind: str) -> list[Account]:
+        """The unexpired accounts of a kind. Plans and packs each add at most 12 accounts a year."""
+        prefix = f"credit:{main.removeprefix('customer:')}:{kind}:"
+        return [one for page in self._client.account.list(prefix=prefix, limit=1000).pages()
+                for one in page["accounts"]
+                if one.get("main") == main and one["expires_at"] > page["time"]]
+
     def _unused(self, account: str) -> tuple[str, int]:
         """Where the unused credit of an account is now, and how much of it."""
         credit = self._client.account.get(id=account)
         if credit["expires_at"] > credit["time"]:
             return account, credit["available"] or 0
-        lapsed = sum(one["legs"][0]["amount"]
-                     for one in self._client.payment.list(account=account, to=credit["seq"])
-                     if one.get("kind") == "expiry")
+        before_end = datetime.fromisoformat(credit["expires_at"]) - timedelta(seconds=1)
+        later = self._client.payment.list(account=account, from_=before_end, to=credit["seq"])
+        lapsed = sum(one["legs"][0]["amount"] for one in later if one.get("kind") == "expiry")
         taken = sum(one["legs"][0]["amount"]
-                    for one in self._client.payment.list(account=CHARGEBACKS)
-                    if one.get("metadata") == {"of": account} and one["legs"][0]["debit"] == UNUSED)
+                    for one in self._client.payment.list(reference_prefix=f"chargeback {account} ")
+                    if one["legs"][0]["debit"] == UNUSED)
         return UNUSED, credit["posted"] - credit["held"] + lapsed - taken

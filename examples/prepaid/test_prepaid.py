@@ -2,6 +2,7 @@
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
+from unittest import mock
 from uuid import uuid4
 
 from alerts import low_balances
@@ -171,6 +172,32 @@ class PrepaidTest(unittest.TestCase):
         self.refused("hold_ended", "r1", 100)
         self.assertRaisesRegex(Refused, "idempotency_mismatch", self.service.settle, "r1", 31)
         self.assertEqual(self.service.balance("acme"), (3070, 1010))
+
+    def cost(self, call, *arguments):
+        """The number of requests, plus that of the rows in their responses."""
+        run, results = self.client._run, []
+
+        def counted(request):
+            results.append({})
+            results[-1] = run(request)
+            return results[-1]
+        with mock.patch.object(self.client, "_run", counted):
+            call(*arguments)
+        return sum(1 + len(one.get("payments", one.get("accounts", ()))) for one in results)
+
+    def test_calls_do_not_read_the_whole_history(self):
+        for number in range(24):
+            self.refused("insufficient_funds", "big", 7000)
+        self.assertLess(self.cost(self.refused, "insufficient_funds", "big", 7000), 20)
+        for number in range(24):
+            self.admin.pay(id=uuid4(), debit="credit:acme:pack:2100-07-01", credit="chargebacks",
+                           amount=1)
+            self.service.promote("acme", f"p{number}", 1, day(3, 1) + timedelta(days=31 * number))
+        self.admin.cluster.clock(advance_to=day(7, 1))
+        self.assertLess(self.cost(self.service.charge_back, "acme", "ch_1", 3000), 20)
+        self.service.charge_back("acme", "ch_2", 1000, "top-up")
+        self.assertEqual(self.service.balance("acme")[1], -24)
+        self.assertLess(self.cost(self.refused, "insufficient_funds", "r1", 1), 20)
 
     def test_late_usage_is_dated_back_unless_its_month_is_closed(self):
         for request in ("r1", "r2"):
