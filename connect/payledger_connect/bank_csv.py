@@ -36,6 +36,10 @@ def is_type(text: str) -> bool:
     return text.casefold() in NO_REFERENCE or TYPE_WORDS.issuperset(_WORD.findall(text.casefold()))
 
 
+def describes(text: str) -> bool:
+    return not is_type(text) and status_word(text) not in BOOKED
+
+
 class Unclear(ValueError):
     """A question about a column, which one line is enough to raise."""
 
@@ -177,8 +181,10 @@ class Reader:
         if not named or ("reference" not in dict(columns.mapped) and (
                 is_type(named[0]) if columns.vague else named[0].casefold() in NO_REFERENCE)):
             described = [cells[at] for at in columns.descriptions if at < len(cells)]
-            texts[:0] = [text for text in named + described + others
-                         if not is_type(text) and status_word(text) not in BOOKED][:1]
+            fallback = [text for text in named[1:]
+                        if columns.details_first and text.casefold() not in NO_REFERENCE]
+            texts[:0] = [*filter(describes, named + described), *fallback,
+                         *filter(describes, others)][:1]
         elif columns.details_first and named[0].isalpha() and not is_type(named[-1]):
             texts.insert(0, named[-1])
         for text in texts:  # a stray quote must not swallow the next bookings

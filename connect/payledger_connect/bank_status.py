@@ -32,6 +32,8 @@ REJECTED = words(
     "rejected,refused,rjct,pdng,voided,unsuccessful,not booked,abgelehnt,zurückgewiesen,"
     "fehlgeschlagen,ausstehend,geweigerd,afgewezen,mislukt,rejeté,refusé,en attente,rechazado,"
     "rechazada,pendiente,rifiutato,respinto,rejeitado,recusado,pendente")
+# These can also be the type of a booked row, so they count only where most rows are called booked.
+UNDONE = words("returned,reversed,bounced,recalled,unpaid,storniert")
 YES, NO = words("true,yes,y,1,ja,oui"), words("false,no,n,0,nein,non")
 CELL_LENGTH_MAX = 40  # of a known status, and of one in a message
 _FILLER = re.compile(r"^(?:payment|payout|transaction|transfer|umsatz|zahlung) | ?successfully ?")
@@ -41,9 +43,9 @@ _STATUS = re.compile(r"status|\b(?:sts|stat|statut|etat|situacao|situacion|esito
 _STATUS_OR_REGION = re.compile(r"\b(?:state|estado|stato)\b")
 _ADDRESS = re.compile(r"\b(?:city|town|zip|postal|postcode|ciudad|cidade|citta)\b")
 _OTHER_SUBJECT = re.compile(
-    r"adress|\b(?:address|billing|shipping|province|merchant|customer|account|konta|uctu|dispute|"
-    r"receipt|invoice|tax|vat|kyc|avs|cv[cv]|3ds|reconciliation|review|export|sync|date|time|at|"
-    r"updated|changed|reason)\b")
+    r"adress|\bat$|\b(?:address|billing|shipping|province|merchant|customer|account|konta|uctu|"
+    r"dispute|receipt|invoice|tax|vat|kyc|avs|cv[cv]|3ds|reconciliation|review|export|sync|date|"
+    r"time|updated|changed|reason)\b(?! (?:payment|payout|transaction|transfer)\b)")
 
 
 @functools.lru_cache(maxsize=256)
@@ -66,6 +68,8 @@ class Statuses:
                        if _STATUS_OR_REGION.search(self.names[at]) and not has_address}
         self.rows = 0
         self.booked: Counter[int] = Counter()  # by column
+        self.maybe_booked: Counter[int] = Counter()
+        self.likely = {at for at in self.possible if _STATUS_OR_REGION.search(self.names[at])}
         self.first_other: dict[int, tuple[int, str]] = {}  # by column: a line and its cell
 
     def question(self, at: int, cell: str) -> str:
@@ -84,16 +88,19 @@ class Statuses:
                 raise ValueError(self.question(at, cell))
             if word in BOOKED:
                 self.booked[at] += is_status or word in CLEARLY_BOOKED
+                self.maybe_booked[at] += word != "ok"  # that is also Oklahoma
             elif at in self.possible and not has_balance:
                 if (is_status and cell not in ("", "-")) or word in REJECTED or \
                         (word in NO and name in CLEARLY_BOOKED) or \
                         (word in YES and (name in NOT_BOOKED or name in REJECTED)):
                     raise ValueError(self.question(at, cell))
+                if word in UNDONE:
+                    self.likely.add(at)
                 if cell or is_status:
                     self.first_other.setdefault(at, (number, cell))
 
     def finish(self) -> None:
         """Asks about the exceptions in a column that calls at least half of the rows booked."""
         for at, (number, cell) in self.first_other.items():
-            if 2 * self.booked[at] >= self.rows:
+            if 2 * max(self.booked[at], self.maybe_booked[at] * (at in self.likely)) >= self.rows:
                 raise ValueError(f"line {number}: {self.question(at, cell)}")

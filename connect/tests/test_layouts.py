@@ -43,6 +43,8 @@ class Basic(BankCase):
                 ("Estado", "Devuelto", "Devuelto"), ("Статус", "Исполнен", "Отклонен"),
                 ("交易状态", "成功", "失败"), ("TxSts", "ACSC", "ACCP"), ("Result", "OK", "R01"),
                 ("Info", "Umsatz gebucht", "Umsatz offen"), ("Note", "", "Rejected"),
+                ("Status at bank", "Paid", "Rejected"), ("Merchant payout status", "Paid", "Frob"),
+                ("Stage", "Paid", "Returned"), ("Disposition", "Processed", "Reversed"),
                 ("Pending", "false", "true"), ("Booked", "yes", "no")):
             with self.subTest(name=name, odd=odd):
                 lines = payouts(name, usual, usual, odd)
@@ -51,6 +53,9 @@ class Basic(BankCase):
                 self.assertEqual(self.status(PAYOUTS, lines, "--ignore", name), 0)
                 self.assertEqual(self.status(PAYOUTS, lines, "--where", f"{name}={usual}",
                                              "--where", f"{name}={odd}"), 0)
+
+    def test_a_state_beside_an_address_can_be_a_status(self):
+        self.assertEqual(self.status(PAYOUTS, payouts("City,State", "a,Paid", "b,Paid", "c,X1")), 2)
 
     def test_skipping_one_status_does_not_accept_the_others(self):
         lines, skip = payouts("Status", "Paid", "Pending", "Failed"), ("--where", "Status!=Pending")
@@ -123,5 +128,8 @@ class Basic(BankCase):
                 ("Buchungstext,Name", "SEPA-Lastschrift,Acme"), ("Type,Name", "Direct debit,Acme")):
             self.status({}, (f"amount,{names}", f"-1.00,{cells}"))
             self.assertEqual(self.rows[0][5], "Acme", cells)
+        for text in ("ATM WITHDRAWAL", "ONLINE TRANSFER"):
+            self.status({}, ("amount,Details,Description,Type", f"-1.00,DEBIT,{text},ACCT_XFER"))
+            self.assertEqual(self.rows[0][5], text)
         self.status({}, ("amount,Details,Memo", "-1.00,DEBIT,a"), "--column", "reference=Details")
         self.assertEqual(self.rows[0][5], "DEBIT")
