@@ -96,10 +96,14 @@ bool amount_has_mark(struct text text, uint8_t scale, enum amount_mark mark)
     return mark_find(text, scale, mark) < text.size;
 }
 
-/* Copies the digits of a whole number. Separators must be of one kind, and between thousands. */
+/*
+ * Copies the digits of a whole number. Separators must be of one kind, and between thousands.
+ * Commas can also separate lakhs and crores, as in 1,00,00,000.
+ */
 static bool whole_copy(struct text whole, char decimal_mark, char *out, size_t *size)
 {
     size_t group = 0;
+    size_t inner = 0; /* the size of the groups between two separators */
     char separator = '\0';
     for (size_t at = 0; at < whole.size; at++) {
         const char byte = whole.data[at];
@@ -110,8 +114,11 @@ static bool whole_copy(struct text whole, char decimal_mark, char *out, size_t *
             continue;
         }
         const size_t space = space_size(whole, at);
+        if (separator != '\0' && inner == 0) {
+            inner = group == 2 && byte == ',' && *size <= 4 ? 2 : 3;
+        }
         const bool fits = separator == '\0' ? group >= 1 && group <= 3 && whole.data[0] != '0'
-                                            : group == 3 && byte == separator;
+                                            : group == inner && byte == separator;
         if (!fits || byte == decimal_mark ||
             (space == 0 && byte != '.' && byte != ',' && byte != '\'')) {
             return false;

@@ -90,6 +90,8 @@ static void test_ordinary_forms(void **state)
         check_same(forms[i], PLAIN, HEADER "a,b,1500.50,EUR,r 1\n");
     }
     check_same("debit;credit;amount;currency\na;b;1,500;KWD\n", PLAIN, HEADER "a,b,1.5,KWD,\n");
+    check_same(HEADER "a,b,\"1,00,000.00\",EUR,\na,b,\"12,34,56,789.50\",EUR,\n", PLAIN,
+               HEADER "a,b,100000.00,EUR,\na,b,123456789.50,EUR,\n");
 }
 
 static void test_options_settle_what_a_file_does_not_say(void **state)
@@ -117,6 +119,11 @@ static void test_ambiguous_forms(void **state)
     } rows[] = {
         {HEADER "a,b,2300,EUR,\n", "write 2300.00 or use --major-units"},
         {HEADER "a,b,1.500,EUR,\n", "thousands or decimals"},
+        {HEADER "a,b,\"1,00,00.00\",EUR,\n", "must be digits"},
+        {HEADER "a,b,\"1,00,000,000.00\",EUR,\n", "must be digits"},
+        {HEADER "a,b,\"1,000,00,000.00\",EUR,\n", "must be digits"},
+        {HEADER "a,b,\"100,00,000.00\",EUR,\n", "must be digits"},
+        {HEADER "a,b,\"1.00.000,00\",EUR,\n", "must be digits"},
         {HEADER "a,b,\"1,500\",JPY,\n", "thousands or decimals"},
         {HEADER "a,b,\"1,500\",KWD,\n", "thousands or decimals"},
         {"debit;credit;amount;currency\na;b;1.500;KWD\n", "--decimal-mark"},
