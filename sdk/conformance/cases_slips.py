@@ -52,6 +52,19 @@ async def a_hold_is_lowered_and_captured_by_force_only_with_an_amount(t):
     assert [after["legs"][0][name] for name in ("lowered", "captured", "excess")] == [100, 450, 50]
 
 
+@case()
+async def the_fields_of_level_six_reach_the_ledger(t):
+    client, card = await t.client(), f"{t.prefix}:card"
+    hold = call("reserve", t.fields(debit=card, amount=5, hold_seconds=600, force=True))
+    *_, account, on, off, parent = map(value, await client.all([
+        call("account.open", {"id": card, "currency": "EUR"}),
+        hold, about(hold, "reserve_more", amount=2, force=True), call("account.get", {"id": card}),
+        call("period.set", {"date_expiries": True}), call("period.set", {"date_expiries": False}),
+        call("user.create", {"id": card, "role": "pay", "may": ["rate"]})], 1))
+    assert (account["available"], parent["may"]) == (-7, ["rate"])
+    assert on["date_expiries"] and not off.get("date_expiries")
+
+
 @case(quick=True)
 async def expiring_credit_is_spent_first(t):
     client, main, gift = await t.client(), f"{t.prefix}:main", f"{t.prefix}:gift"
