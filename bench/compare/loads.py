@@ -27,6 +27,7 @@ class Load:
     round_trip_ms: float = 0  # between any two nodes; the same for a whole group
     flush_ms: int = 0  # added to every flush; the same for a whole group
     once_s: int = 0  # one round of so many seconds, instead of several short ones
+    after: Workload | None = None  # runs once before its first round
 
 
 def pool(clients: int, more: tuple[str, ...] = ()) -> Workload:
@@ -69,6 +70,8 @@ LOADS = (
     Load("full", "4 clients, batches of 8,189", "batches", FULL),
     Load("random", "4 clients, batches of 8,189, random ids", "batches",
          dataclasses.replace(FULL, ids="random")),
+    Load("used", "`full` after 8 s of orders, random ids", "used", FULL,
+         after=dataclasses.replace(ORDERS, accounts=FULL.accounts, seconds=8)),
     # It comes first in its group, and fills the account cache for the other two.
     Load("million", "`full` on 1,000,000 accounts", "large",
          dataclasses.replace(FULL, accounts=MILLION)),

@@ -54,6 +54,9 @@ def run(space: workspace.Workspace, makers: dict[str, Callable[[], Any]], wanted
                 systems[which].start()
                 systems[which].pause()
             for load in group:
+                for system in systems.values():
+                    if load.after is not None:
+                        rounds.measure(space, system, load.after, settle_s=SETTLE_S)
                 for number in range(1 if load.once_s else content["pairs"]):
                     content["rounds"] += _pair(space, systems, load,
                                                load.once_s or content["seconds"], number)
