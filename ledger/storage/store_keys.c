@@ -14,48 +14,62 @@ struct key_index *keys_index(const struct store_txn *txn, enum table table)
 
 /* ---- the filter of young keys ---------------------------------------------------------------- */
 
-/* A key's bits are all in one word. */
-static uint64_t *young_word(struct key_index *index, uint64_t hash)
+/* A key's bits are all in one word of its filter. */
+static uint64_t *young_words(struct key_index *index, uint64_t hash)
 {
-    return &index->young[(hash >> 32) % YOUNG_WORDS];
+    return index->young[(hash >> 32) % YOUNG_WORDS];
 }
 
-static void young_add(struct key_index *index, uint64_t hash)
+static void young_add(struct key_index *index, uint64_t hash, bool by_time)
 {
-    *young_word(index, hash) |= key_word_bits(hash);
+    young_words(index, hash)[by_time] |= key_word_bits(hash);
 }
 
-static bool young_may_have(struct key_index *index, uint64_t hash)
+static bool reaches(const struct key_reach *reach, uint64_t prefix)
 {
-    return (*young_word(index, hash) & key_word_bits(hash)) == key_word_bits(hash);
+    return prefix <= reach->highest &&
+           (prefix <= reach->gap_low ||
+            (prefix >= reach->gap_high &&
+             !(prefix == reach->gap_high && MUTANT("gap-takes-its-end"))));
 }
 
 void store_warm_key(struct store_txn *txn, enum table table, struct text key)
 {
     struct key_index *index = keys_index(txn, table);
     const uint64_t hash = key_filter_hash(&index->filter, key);
-    memory_warm(young_word(index, hash), 1);
-    if (key_prefix(key) <= index->settled_highest) {
+    memory_warm(young_words(index, hash), 1);
+    if (reaches(&index->settled, key_prefix(key))) {
         key_filter_warm(&index->filter, hash);
         keys_old_warm(&index->old, hash);
     }
 }
 
+/* Clears the filter of the ids that are ordered by time. */
+static void young_expire(struct key_index *index, const struct runs *runs)
+{
+    const struct text last = {(const char *)runs->ordered_last.bytes, sizeof(struct uuid)};
+    assert(index->batch.count == 0);
+    for (uint32_t i = 0; i < YOUNG_WORDS && index->young_added > 0; i++) {
+        index->young[i][1] = 0;
+    }
+    index->young_added = 0;
+    index->ordered.highest = MUTANT("young-skips-ordered") ? 0 : key_prefix(last);
+    index->ordered.gap_high = MUTANT("ordered-gap-stays") ? index->ordered.gap_high : 0;
+    index->gap_lead = UINT64_MAX;
+}
+
+/* It must follow each new large run, which is the only way for a key to become settled. */
 static enum status young_build(struct store_txn *txn, enum table table, const struct runs *runs)
 {
     struct key_index *index = keys_index(txn, table);
     struct buffer entries;
     struct store_row row = {0};
-    assert(index->batch.count == 0);
     buffer_init(&entries, YOUNG_BYTES_MAX);
+    young_expire(index, runs);
     enum status status = store_last(txn, keys_old_table(table), &row);
     const uint64_t old = status == STATUS_OK ? key_prefix(row.key) : 0;
-    const uint64_t ordered = MUTANT("young-skips-ordered")
-                                 ? 0
-                                 : key_prefix((struct text){(const char *)runs->ordered_last.bytes,
-                                                            sizeof(struct uuid)});
-    index->settled_highest = old > runs->highest ? old : runs->highest;
-    index->settled_highest = ordered > index->settled_highest ? ordered : index->settled_highest;
+    index->settled.highest = old > runs->highest ? old : runs->highest;
+    index->settled.gap_high = MUTANT("settled-gap-stays") ? index->settled.gap_high : 0;
     if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
         status = keys_recent(txn, table, &entries);
     }
@@ -65,19 +79,28 @@ static enum status young_build(struct store_txn *txn, enum table table, const st
     if (status == STATUS_OK) {
         memset(index->young, 0, sizeof(index->young));
         for (struct text rest = text_in(&entries); keys_entry(&rest, &row);) {
-            young_add(index, key_filter_hash(&index->filter, row.key));
+            young_add(index, key_filter_hash(&index->filter, row.key), false);
         }
         index->young_valid = true;
-        index->young_added = 0;
     }
     buffer_deinit(&entries);
     return status;
 }
 
-/* The batch must be empty. */
-static void young_expire(struct key_index *index, uint32_t added_max)
+/* Moves the gaps to where the ids that are ordered by time now arrive. */
+static enum status gaps_seek(struct store_txn *txn, const struct runs *runs, struct text id)
 {
-    index->young_valid = index->young_valid && index->young_added <= added_max;
+    struct key_index *index = keys_index(txn, TABLE_PAYMENT_IDS);
+    if (index->gap_lead != index->time_lead && reaches(&index->ordered, key_prefix(id))) {
+        index->gap_lead = index->time_lead;
+        return keys_ordered_gap(txn, runs, index->time_lead, &index->ordered);
+    }
+    if (runs->next > 0 && reaches(&index->settled, key_prefix(id)) &&
+        ++index->gap_misses > GAP_MISSES_PER_RUN * (runs->next - runs->first + 1)) {
+        index->gap_misses = 0;
+        return keys_settled_gap(txn, runs, id, &index->settled);
+    }
+    return STATUS_OK;
 }
 
 void keys_forget(struct store *store)
@@ -151,44 +174,68 @@ static enum status runs_find(struct store_txn *txn, enum table table, const stru
     return status;
 }
 
+/* The stored parts that may have a key. */
+struct parts {
+    bool young, ordered, settled;
+};
+
+static enum status stored_find(struct store_txn *txn, enum table table, const struct runs *runs,
+                               struct text key, struct parts parts, struct place *place)
+{
+    const bool settled = parts.settled && runs->next > 0;
+    enum status status = parts.young ? tree_find(txn, table, key, place) : STATUS_NOT_FOUND;
+    if (status == STATUS_NOT_FOUND && parts.ordered) {
+        status = keys_ordered_block(txn, runs, key, &place->block);
+        status = block_find(TABLE_ORDERED_IDS, status, key, place);
+    }
+    if (status == STATUS_NOT_FOUND && settled) {
+        status = runs_find(txn, table, runs, key, place);
+    }
+    if (status == STATUS_NOT_FOUND && settled &&
+        (txn != &txn->store->write ||
+         keys_old_may_have(&keys_index(txn, table)->old, place->hash))) {
+        status = tree_find(txn, keys_old_table(table), key, place);
+    }
+    for (uint64_t run = parts.young ? runs->small : 0; run > 0 && status == STATUS_NOT_FOUND;
+         run--) {
+        status = run_find(txn, keys_small_table(table), run - 1, key, place);
+    }
+    return status;
+}
+
 static enum status key_find(struct store_txn *txn, enum table table, const struct runs *runs,
                             struct text key, struct place *place)
 {
     struct key_index *index = keys_index(txn, table);
-    bool young = true;
     place->hash = key_filter_hash(&index->filter, key);
     place->in_batch = NULL;
-    if (txn == &txn->store->write) {
-        const enum status built = index->young_valid ? STATUS_OK : young_build(txn, table, runs);
-        if (built != STATUS_OK) {
-            return built;
-        }
-        young = young_may_have(index, place->hash);
-        if (!young && key_prefix(key) > index->settled_highest) {
-            return STATUS_NOT_FOUND;
-        }
-        place->in_batch = young ? key_batch_find(&index->batch, place->hash, key) : NULL;
-        if (place->in_batch != NULL) {
-            place->value = (struct text){place->in_batch, RUN_VALUE_BYTES};
-            return STATUS_OK;
-        }
+    if (txn != &txn->store->write) {
+        return stored_find(txn, table, runs, key, (struct parts){true, true, true}, place);
     }
-    enum status status = young ? tree_find(txn, table, key, place) : STATUS_NOT_FOUND;
-    if (status == STATUS_NOT_FOUND) {
-        status = keys_ordered_block(txn, runs, key, &place->block);
-        status = block_find(TABLE_ORDERED_IDS, status, key, place);
+    enum status status = index->young_valid ? STATUS_OK : young_build(txn, table, runs);
+    if (status != STATUS_OK) {
+        return status;
     }
-    if (status == STATUS_NOT_FOUND && runs->next > 0) {
-        status = runs_find(txn, table, runs, key, place);
+    const uint64_t prefix = key_prefix(key);
+    const uint64_t bits = key_word_bits(place->hash);
+    const uint64_t *words = young_words(index, place->hash);
+    const bool by_time = (words[1] & bits) == bits;
+    const struct parts parts = {.young = (words[0] & bits) == bits,
+                                .ordered = by_time || reaches(&index->ordered, prefix),
+                                .settled = reaches(&index->settled, prefix)};
+    if (!parts.young && !parts.ordered && !parts.settled) {
+        return STATUS_NOT_FOUND;
     }
-    if (status == STATUS_NOT_FOUND && runs->next > 0 &&
-        (txn != &txn->store->write || keys_old_may_have(&index->old, place->hash))) {
-        status = tree_find(txn, keys_old_table(table), key, place);
+    if (parts.young || by_time) {
+        place->in_batch = key_batch_find(&index->batch, place->hash, key);
+    } else if (prefix >> 32 == index->time_lead && table == TABLE_PAYMENT_IDS) {
+        status = gaps_seek(txn, runs, key);
     }
-    for (uint64_t run = young ? runs->small : 0; run > 0 && status == STATUS_NOT_FOUND; run--) {
-        status = run_find(txn, keys_small_table(table), run - 1, key, place);
+    if (place->in_batch != NULL) {
+        place->value = (struct text){place->in_batch, RUN_VALUE_BYTES};
+        return STATUS_OK;
     }
-    return status;
+    return status == STATUS_OK ? stored_find(txn, table, runs, key, parts, place) : status;
 }
 
 enum status keys_get(struct store_txn *txn, enum table table, struct text key, struct text *value)
@@ -202,9 +249,10 @@ enum status keys_get(struct store_txn *txn, enum table table, struct text key, s
     struct runs *runs = NULL;
     struct place place;
     enum status status = keys_runs(txn, table, &runs);
-    if (status == STATUS_OK) {
-        status = key_find(txn, table, runs, key, &place);
+    if (status != STATUS_OK) {
+        return status;
     }
+    status = key_find(txn, table, runs, key, &place);
     if (status == STATUS_OK) {
         *value = place.value;
     }
@@ -213,6 +261,7 @@ enum status keys_get(struct store_txn *txn, enum table table, struct text key, s
         memcpy(index->present_value, value->data, RUN_VALUE_BYTES);
     } else if (writes && status == STATUS_NOT_FOUND) {
         row_key_set(&index->absent, key);
+        index->absent_hash = place.hash;
     }
     return status;
 }
@@ -325,33 +374,41 @@ enum status keys_flush(struct store_txn *txn, enum table table)
     }
     buffer_deinit(&entries[0]);
     buffer_deinit(&entries[1]);
-    young_expire(keys_index(txn, table), 2 * store_sizes.run_keys);
+    if (status == STATUS_OK && keys_index(txn, table)->young_added > 2 * store_sizes.run_keys) {
+        young_expire(keys_index(txn, table), runs);
+    }
     return status;
 }
 
 /*
  * Ordered ids usually leave the young filter here, between requests. A request's ids may all have
- * the same time, and each one after a rebuild would need a look-up in the ordered run.
+ * the same time, and each one after that would need a look-up in the ordered run.
  */
 enum status keys_finish(struct store_txn *txn)
 {
     for (int i = 0; i < KEY_INDEXES; i++) {
         txn->store->keys[i].present.size = 0;
     }
-    const enum status status = keys_flush(txn, TABLE_PAYMENT_IDS);
-    young_expire(keys_index(txn, TABLE_PAYMENT_IDS), store_sizes.run_keys / 2);
+    struct key_index *ids = keys_index(txn, TABLE_PAYMENT_IDS);
+    struct runs *runs = NULL;
+    enum status status = keys_flush(txn, TABLE_PAYMENT_IDS);
+    if (status == STATUS_OK && ids->young_added > store_sizes.run_keys / 2) {
+        status = keys_runs(txn, TABLE_PAYMENT_IDS, &runs);
+        if (status == STATUS_OK) {
+            young_expire(ids, runs);
+        }
+    }
     return status == STATUS_OK && !MUTANT("commit-drops-batch") ? keys_flush(txn, TABLE_REFERENCES)
                                                                 : status;
 }
 
 static enum status key_add(struct store_txn *txn, enum table table, struct runs *runs,
-                           struct text key, struct text value)
+                           uint64_t hash, struct text key, struct text value)
 {
     struct key_index *index = keys_index(txn, table);
-    const uint64_t hash = key_filter_hash(&index->filter, key);
     const bool by_time = table == TABLE_PAYMENT_IDS && runs->next + runs->small > 0 &&
                          !store_sizes.all_ids_in_runs && is_by_time(index, key);
-    young_add(index, hash);
+    young_add(index, hash, by_time);
     index->young_added += by_time ? 1 : 0;
     if (!key_batch_add(&index->batch, hash, key, value, by_time)) {
         return STATUS_NO_MEMORY;
@@ -378,9 +435,11 @@ enum status keys_put(struct store_txn *txn, enum table table, struct text key, s
     if (status != STATUS_OK) {
         return status;
     }
+    place.hash = index->absent_hash;
     status = absent ? STATUS_NOT_FOUND : key_find(txn, table, runs, key, &place);
     if (status != STATUS_OK) {
-        return status == STATUS_NOT_FOUND ? key_add(txn, table, runs, key, value) : status;
+        return status == STATUS_NOT_FOUND ? key_add(txn, table, runs, place.hash, key, value)
+                                          : status;
     }
     return flags == 0
                ? key_replace(txn, table, &place, key, value)

@@ -20,6 +20,8 @@
 #include "ledger/storage/key_filter.h"
 #include "ledger/storage/store.h"
 
+#include <stdalign.h>
+
 enum {
     KEY_INDEXES = 2,
     RUN_NUMBER_BYTES = 8,
@@ -28,7 +30,8 @@ enum {
     /* The entries of the recent tree and the small runs together. */
     YOUNG_BYTES_MAX = (KEY_RUN_KEYS + 2 * KEY_SMALL_RUN_KEYS) * RUN_ENTRY_BYTES_MAX,
     YOUNG_WORDS = KEY_RUN_KEYS / 2,
-    KEY_WORD_PROBES = 5
+    KEY_WORD_PROBES = 5,
+    GAP_MISSES_PER_RUN = 32 /* pay for the search of a gap, which reads a block of each run */
 };
 
 static inline bool keys_indexed(enum table table)
@@ -81,10 +84,20 @@ struct old_filter {
     bool trusted;
 };
 
+/*
+ * Where a part of an index has no key, by key_prefix: above `highest`, and strictly inside a gap.
+ * New ids that are ordered by time fall into such a gap even if the part has higher keys.
+ */
+struct key_reach {
+    uint64_t highest;
+    uint64_t gap_low, gap_high;
+};
+
 /* The memory of an index. Only the filter is shared; the rest belongs to the writer. */
 struct key_index {
     struct key_filter filter;
     struct row_key absent; /* the last key that was not found, until the next put */
+    uint64_t absent_hash;
     /* The last key that was found, until the next put or the transaction's end. A capture, refund
      * or expiry looks its original up several times. */
     struct row_key present;
@@ -95,13 +108,18 @@ struct key_index {
     int64_t drain_credit; /* keys that are due to be drained */
     /* For each run of a drain, the key_prefix that it has reached. It affects only the order. */
     uint64_t drained_to[KEY_DRAIN_RUNS];
-    /* `young` is a Bloom filter of the recent tree and the small runs as they were when
-     * it was built, and of every key added since. No other key has a key_prefix above
-     * settled_highest. */
-    uint64_t settled_highest;
+    /*
+     * `young` has two Bloom filters, word by word. [0] has the keys of the recent tree and the
+     * small runs, and [1] the ids that were ordered by time since it was cleared. Both include the
+     * batch.
+     */
     bool young_valid;
-    uint32_t young_added; /* ids that are ordered by time, since it was built */
-    uint64_t young[YOUNG_WORDS];
+    uint32_t young_added;     /* to [1] */
+    struct key_reach ordered; /* of the ids of the ordered run that [1] lacks */
+    struct key_reach settled; /* of the large runs and the old tree */
+    uint64_t gap_lead;        /* for which the gap of `ordered` was sought; UINT64_MAX: none */
+    uint64_t gap_misses;      /* ids that were ordered by time, and outside the gap of `settled` */
+    alignas(16) uint64_t young[YOUNG_WORDS][2];
     struct key_batch batch;
     struct old_filter old;
 };
@@ -177,6 +195,9 @@ enum status MUST_CHECK keys_block_replace(struct store_txn *txn, enum table bloc
 /* The block that has the id, if the ordered run has it. STATUS_NOT_FOUND. */
 enum status MUST_CHECK keys_ordered_block(struct store_txn *txn, const struct runs *runs,
                                           struct text id, struct store_row *block);
+/* Sets the gap to the one after the ids with these leading four bytes, if higher ids follow. */
+enum status MUST_CHECK keys_ordered_gap(struct store_txn *txn, const struct runs *runs,
+                                        uint32_t lead, struct key_reach *reach);
 /* Adds sorted entries of new ids to the ordered run. The caller writes `runs`. */
 enum status MUST_CHECK keys_ordered_add(struct store_txn *txn, struct runs *runs,
                                         struct text entries);
@@ -186,6 +207,9 @@ enum status MUST_CHECK keys_ordered_add(struct store_txn *txn, struct runs *runs
 /* As keys_recent, for the small runs. */
 enum status MUST_CHECK keys_small_merged(struct store_txn *txn, enum table table,
                                          struct buffer *entries);
+/* Sets the gap to the one from this id to the next in the large runs or the old tree. */
+enum status MUST_CHECK keys_settled_gap(struct store_txn *txn, const struct runs *runs,
+                                        struct text id, struct key_reach *reach);
 /* As store_next. Cheap if `key` is the one that this read transaction was given last. */
 enum status MUST_CHECK keys_next(struct store_txn *txn, enum table table, struct text key,
                                  struct store_row *row);

@@ -4,6 +4,7 @@
 #include "ledger/storage/store_internal.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 
 #include <stdlib.h>
 
@@ -42,6 +43,27 @@ static enum status source_next(struct store_txn *txn, enum table table, struct s
         }
     }
     return store_found_damage(txn, source->table, key, "a block is out of order");
+}
+
+/* Each seek checks the rows on both sides, as the look-up of any key between them would. */
+enum status keys_settled_gap(struct store_txn *txn, const struct runs *runs, struct text id,
+                             struct key_reach *reach)
+{
+    uint64_t high = UINT64_MAX;
+    for (uint64_t run = runs->first; run < runs->next + (MUTANT("gap-skips-old") ? 0 : 1); run++) {
+        struct source source = {.table = run < runs->next ? TABLE_ID_RUNS : TABLE_OLD_IDS,
+                                .run = run};
+        const enum status status = source_next(txn, TABLE_PAYMENT_IDS, &source, id);
+        if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+            return status;
+        }
+        if (status == STATUS_OK && key_prefix(source.row.key) < high) {
+            high = key_prefix(source.row.key);
+        }
+    }
+    reach->gap_low = key_prefix(id);
+    reach->gap_high = high;
+    return STATUS_OK;
 }
 
 static void sift_down(struct key_merge *merge, size_t at)

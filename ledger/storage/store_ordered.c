@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 
+#include <endian.h>
 #include <stdlib.h>
 
 enum { IDS_PER_END_BLOCK = 16 }; /* one more block is rewritten for so many new ids */
@@ -65,6 +66,27 @@ enum status keys_ordered_block(struct store_txn *txn, const struct runs *runs, s
     }
     const enum status status = block_find(txn, runs, id, block);
     return status == STATUS_NOT_FOUND ? block_missing(txn, id) : status;
+}
+
+/* Because of its link, one block has both ends of the gap. */
+enum status keys_ordered_gap(struct store_txn *txn, const struct runs *runs, uint32_t lead,
+                             struct key_reach *reach)
+{
+    struct uuid last;
+    struct store_row block;
+    memset(last.bytes, UINT8_MAX, sizeof(last.bytes));
+    put_u32(last.bytes, htobe32(lead));
+    const enum status status = keys_ordered_block(
+        txn, runs, (struct text){(const char *)last.bytes, sizeof(last)}, &block);
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    for (const char *at = block.value.data;
+         at < last_entry(block.value) && id_compare(id_at(at), &last) < 0; at += ID_ENTRY_BYTES) {
+        reach->gap_low = key_prefix(id_at(at));
+        reach->gap_high = key_prefix(id_at(at + ID_ENTRY_BYTES));
+    }
+    return STATUS_OK;
 }
 
 /* The first entry of `merged` is a link, or the first id of the run. */

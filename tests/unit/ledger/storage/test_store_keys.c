@@ -257,6 +257,45 @@ static void ids_in_time_order_make_only_one_small_run(void **state)
     }
 }
 
+static void put_if_new(struct store_rig *rig, uint64_t *model, uint64_t at)
+{
+    if (at < KEYS && model[at] == 0) {
+        check_ok(put(writer(rig), at, at + 1, MDB_NOOVERWRITE));
+        model[at] = at + 1;
+    }
+}
+
+/* Time passes ids that came early: single ones, which settle, and groups, which count as ordered.
+ */
+static void no_gap_hides_an_id(void **state)
+{
+    enum { PER_LEAD = 64, NEAR = 30 };
+    struct store_rig *rig = *state;
+    static uint64_t model[KEYS];
+    uint64_t in_gaps = 0;
+    keys_make(TABLE_PAYMENT_IDS);
+    sizes_set(rig, 4, 2);
+    for (uint64_t at = 0; at < KEYS; at++) { /* each two have the same prefix */
+        put_u64(keys[at].bytes, htobe64((1 + at / PER_LEAD) << 32 | at / 2));
+    }
+    for (uint64_t now = NEAR; now + NEAR < KEYS; now++) {
+        put_if_new(rig, model, now - below(4));
+        const uint64_t early = now + below(below(2) == 0 ? 2 * PER_LEAD : KEYS);
+        for (uint64_t i = below(15) != 0 ? 0 : below(3) != 0 ? 1 : 3; i > 0; i--) {
+            put_if_new(rig, model, early + i);
+        }
+        for (uint64_t at = now - NEAR; at < now + NEAR; at++) {
+            assert_int_equal(get(writer(rig), at), model[at]);
+        }
+        const struct key_index *index = keys_index(writer(rig), table);
+        in_gaps += index->ordered.gap_high != 0 && index->settled.gap_high != 0 ? 1 : 0;
+        if (below(30) == 0) {
+            commit(rig);
+        }
+    }
+    assert_true(in_gaps > KEYS / 4);
+}
+
 static void a_commit_may_come_between_a_look_up_and_its_put(void **state)
 {
     struct store_rig *rig = *state;
@@ -434,6 +473,7 @@ int main(void)
         STORE_TEST(the_most_runs_agree_with_the_model),
         STORE_TEST(an_old_reader_outlives_the_filters_of_its_runs),
         STORE_TEST(ids_in_time_order_make_only_one_small_run),
+        STORE_TEST(no_gap_hides_an_id),
         STORE_TEST(a_commit_may_come_between_a_look_up_and_its_put),
         cmocka_unit_test(a_filter_has_few_false_positives),
         cmocka_unit_test(loaded_filters_equal_those_that_were_added_one_by_one),
