@@ -35,6 +35,8 @@ struct ledger_options {
 
 enum status MUST_CHECK ledger_open(struct ledger **ledger, const struct ledger_options *options,
                                    char *error, size_t error_size);
+/* Lets a second thread hash the records of large entries, until the ledger is closed. */
+void ledger_digest_thread_start(struct ledger *ledger);
 /* The store format of an open ledger. */
 uint32_t ledger_format(const struct ledger *ledger);
 /* Drops what was not committed (raft replays it). No epoch may be running. */

@@ -51,8 +51,7 @@ static void answer_others(struct application *application)
 
 void records_begin(struct ledger *ledger)
 {
-    hasher_begin(ledger->hasher);
-    hasher_add(ledger->hasher, ledger->position.digest.bytes, DIGEST_BYTES);
+    record_hasher_begin(ledger->hasher, &ledger->position.digest);
     /* The file has lost its newest accounts, whose numbers would be given out again. */
     if (state_accounts(&ledger->store_view.view) < ledger->position.accounts_count) {
         view_fail(&ledger->store_view.view, STATUS_CORRUPT);
@@ -74,7 +73,7 @@ void records_add(struct ledger *ledger, const struct command *command,
     if (command_is_dated(command)) {
         dates_put(&ledger->store_view, &command->payment, decision);
     }
-    record_hash(ledger->hasher, text_in(&view->record));
+    record_hasher_add(ledger->hasher, text_in(&view->record));
     if (command->kind == COMMAND_METADATA_ERASE) {
         tail_erase(ledger->tail, command->metadata_erase.record, decision->seq);
     }
@@ -116,7 +115,7 @@ enum status records_end(struct ledger *ledger)
     position->level = view_level(view);
     position->closed = view->closed;
     position->users_count = state_users(view);
-    position->digest = hasher_end(ledger->hasher);
+    position->digest = record_hasher_end(ledger->hasher);
     position->accounts_count = state_accounts(view);
     position->currencies_count = state_currencies(view);
     if (!ledger->temporary) {

@@ -8,6 +8,7 @@
 #ifndef LEDGER_INTERNAL_H
 #define LEDGER_INTERNAL_H
 
+#include "ledger/engine/record_hasher.h"
 #include "ledger/ledger.h"
 #include "ledger/model/commands.h"
 #include "ledger/rules/execute.h"
@@ -61,7 +62,7 @@ struct ledger {
     struct store_view store_view;
     struct view *shown;          /* that answers of payments are made from */
     struct simulator *simulator; /* NULL before the first simulation */
-    struct hasher *hasher;
+    struct record_hasher *hasher;
     struct tail *tail; /* for readers on other threads */
     struct metrics *metrics;
     bool abort_on_difference;

@@ -69,7 +69,7 @@ enum status ledger_open(struct ledger **ledger, const struct ledger_options *opt
                                                 .unsynced = options->temporary};
     enum status status = store_open(&opened->store, &store_options, error, error_size);
     if (status == STATUS_OK) {
-        status = hasher_open(&opened->hasher);
+        status = record_hasher_open(&opened->hasher);
         if (status == STATUS_OK) {
             status = tail_open(&opened->tail);
         }
@@ -97,6 +97,11 @@ enum status ledger_open(struct ledger **ledger, const struct ledger_options *opt
     metric_set(opened->metrics, METRIC_RAFT_INDEX, opened->position.index);
     *ledger = opened;
     return STATUS_OK;
+}
+
+void ledger_digest_thread_start(struct ledger *ledger)
+{
+    record_hasher_start(ledger->hasher);
 }
 
 uint32_t ledger_format(const struct ledger *ledger)
@@ -139,9 +144,7 @@ void ledger_close(struct ledger *ledger)
     ledger_abandon(ledger);
     simulator_close(ledger->simulator);
     ledger_deinit(ledger);
-    if (ledger->hasher != NULL) {
-        hasher_close(ledger->hasher);
-    }
+    record_hasher_close(ledger->hasher);
     tail_close(ledger->tail);
     if (ledger->store != NULL) {
         store_close(ledger->store);

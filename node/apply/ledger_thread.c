@@ -435,6 +435,7 @@ static void *ledger_thread_run(void *argument)
 {
     process_thread_name("ledger");
     struct ledger_thread *thread = argument;
+    ledger_digest_thread_start(thread->options.ledger);
     enum ledger_step step = LEDGER_STEP_MORE;
     while (!atomic_load(&thread->stopping)) {
         if (step == LEDGER_STEP_BLOCKED) {
