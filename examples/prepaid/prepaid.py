@@ -17,6 +17,7 @@ from payledger import Client, Refused, id_from, new_id, new_key
 from payledger.types import Account, Leg, PaymentGetResult
 
 CURRENCY, SCALE = "USD", 2
+ZONE = timezone.utc  # that of the books, so that credit ends with one of their months
 USAGE, UNUSED, PROMOTIONS = "revenue:usage", "revenue:unused", "promotions"
 CHARGEBACKS = "chargebacks"  # what the card processor takes back from the bank account
 REQUEST_SECONDS_MAX = 600
@@ -71,9 +72,9 @@ def _seconds(time: datetime) -> int:
 
 
 def _month_end(time: datetime) -> datetime:
-    """Rounds up to midnight on the first of a month, in UTC."""
-    last = datetime.fromtimestamp(_seconds(time) - 1, timezone.utc)
-    return datetime(last.year + last.month // 12, last.month % 12 + 1, 1, tzinfo=timezone.utc)
+    """Rounds up to midnight on the first of a month."""
+    last = datetime.fromtimestamp(_seconds(time) - 1, ZONE)
+    return datetime(last.year + last.month // 12, last.month % 12 + 1, 1, tzinfo=ZONE)
 
 
 def _take(cents: int, sources: list[tuple[str, int]], payee: str) -> list[Leg]:
@@ -105,7 +106,7 @@ class Prepaid:
     def renew_plan(self, customer: str, year: int, month: int, cents: int) -> None:
         """Call it when the month's subscription is paid. The credit ends with the month."""
         self._sell("plan", customer, f"{year}-{month:02}", cents,
-                   datetime(year, month, 2, tzinfo=timezone.utc))
+                   datetime(year, month, 2, tzinfo=ZONE))
 
     def sell_pack(self, customer: str, charge: str, cents: int, until: datetime) -> None:
         """The end is rounded up to a month, so that the packs of a month share an account."""
@@ -284,7 +285,7 @@ class Prepaid:
             if refusal.code != "account_expired":
                 raise
             # The customer has paid, so credit that arrives after its end gets the current month.
-            now = datetime.fromisoformat(refusal.data["time"])
+            now = datetime.fromisoformat(refusal.data["time"]).astimezone(ZONE)
             self._grant(kind, customer, name, cents, _month_end(now.replace(day=2)))
         self._repay(main_account(customer))
 

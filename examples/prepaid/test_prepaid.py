@@ -67,6 +67,15 @@ class PrepaidTest(unittest.TestCase):
         self.service.cancel("r2")
         self.assertEqual(self.service.balance("acme"), (4700, 1000))
 
+    def test_a_plan_ends_with_the_month_of_the_books(self):
+        with mock.patch("prepaid.ZONE", timezone(timedelta(hours=9))):
+            self.service.add_customer("tokyo")
+            self.service.renew_plan("tokyo", 2100, 1, 700)
+        self.admin.cluster.clock(advance_to=day(2, 2))
+        self.wait_for_expiries(3)
+        january = self.admin.account.get(id=UNUSED, effective_before="2100-02-01T00:00:00+09:00")
+        self.assertEqual(january["posted"], 700)
+
     def test_unused_credit_expires_and_the_next_month_has_its_own(self):
         self.serve("r1", 200, 200)
         self.admin.cluster.clock(advance_to=day(2, 1))
