@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "base/system/process.h"
 #include "base/system/progress.h"
 #include "ledger/archive/archive.h"
 #include "ledger/archive/chain.h"
@@ -244,6 +245,8 @@ static void files_merge(struct backup *backup)
                                         .rest = live_ledger_rest,
                                         .data = &backup->source};
     (void)fflush(stdout);
+    /* A rest for the listing of millions of files would take all the time of the merge. */
+    backup->source.cpu_us = process_cpu_us();
     backup_signals_defer(true);
     const struct merge_counts counts = backup_merge(&backup->files, &source);
     backup_signals_defer(false);
