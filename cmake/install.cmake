@@ -29,13 +29,16 @@ foreach(path cluster.conf monitoring/alerts.yml monitoring/grafana.json sdk/pyth
     get_filename_component(directory doc/payledger/${path} DIRECTORY)
     install_files(${directory} ${top}/${path})
 endforeach()
-file(INSTALL ${top}/scripts/packaging/payledger-upgrade DESTINATION ${CMAKE_INSTALL_PREFIX}/bin
-     USE_SOURCE_PERMISSIONS MESSAGE_NEVER)
-install_files(man/man8 ${top}/scripts/packaging/payledgerd.8
-    ${top}/scripts/packaging/payledger-upgrade.8)
+foreach(script payledger-upgrade payledger-off-site)
+    file(INSTALL ${top}/scripts/packaging/${script} DESTINATION ${CMAKE_INSTALL_PREFIX}/bin
+         USE_SOURCE_PERMISSIONS MESSAGE_NEVER)
+    install_files(man/man8 ${top}/scripts/packaging/${script}.8)
+endforeach()
+install_files(man/man8 ${top}/scripts/packaging/payledgerd.8)
 install_files(payledger ${top}/monitoring/alerts.yml ${top}/scripts/packaging/payledger.service)
-install_files(payledger ${top}/monitoring/grafana.json)
-foreach(unit backup.service backup.timer backup-check.service backup-check.timer)
+install_files(payledger ${top}/monitoring/grafana.json ${top}/scripts/packaging/needrestart.conf)
+foreach(unit backup.service backup.timer backup-check.service backup-check.timer
+        off-site.service off-site.timer)
     install_files(payledger ${top}/scripts/packaging/payledger-${unit})
 endforeach()
 # Only the templates, because an operator may have created keys or backups beside them.

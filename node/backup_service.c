@@ -6,6 +6,7 @@
 
 #include "base/system/log.h"
 #include "gateway/methods/method.h"
+#include "node/config/off_site.h"
 #include "node/datadir/backup_record.h"
 #include "node/datadir/barrier_lock.h"
 #include "node/recovery/recovery.h"
@@ -22,6 +23,7 @@ struct backup_service {
     uint64_t record_at_ns; /* the next read of the record of backups */
     struct errand errand;  /* reads it */
     struct backup_record record;
+    struct off_site off_site;
 };
 
 void backup_service_open(struct node *node)
@@ -65,6 +67,9 @@ static void barrier_end(struct backup_service *service)
 static void record_fetch(struct node *node)
 {
     backup_record_read(datadir_fd(node->dir), &node->backup_service->record);
+    const uint64_t now_s = (uint64_t)clock_wall_ns(node->clock) / 1000000000;
+    node->backup_service->off_site =
+        off_site_read(datadir_fd(node->dir), node->config->path, now_s + BACKUP_CLOCK_SLACK_S);
 }
 
 /* A failed check counts until a day after another directory has taken the place of its own. */
@@ -131,6 +136,10 @@ static void record_publish(struct node *node)
     metric_set(&node->metrics, METRIC_BACKUP_APART_TIME, apart_s);
     metric_set(&node->metrics, METRIC_BACKUP_SEQ, newest != NULL ? newest->complete_seq : 0);
     metric_set(&node->metrics, METRIC_BACKUP_TIME, newest != NULL ? newest->complete_s : 0);
+    const struct off_site *off_site = &node->backup_service->off_site;
+    metric_set(&node->metrics, METRIC_OFF_SITE_SEQ, off_site->seq);
+    metric_set(&node->metrics, METRIC_OFF_SITE_TIME, off_site->time_s);
+    metric_set(&node->metrics, METRIC_OFF_SITE_CONFIGURED, off_site->is_configured);
 }
 
 void backup_service_tick(struct node *node, uint64_t now_ns)

@@ -163,7 +163,12 @@
     METRIC(BACKUP_CHECK_STATUS, "payledger_backup_check_status", GAUGE,                            \
            "Exit status of that check; 0 if it passed")                                            \
     METRIC(BACKUP_CHECK_NO_SPACE, "payledger_backup_check_no_space", GAUGE,                        \
-           "1 if the last check of this node's backup failed only for lack of space")
+           "1 if the last check of this node's backup failed only for lack of space")              \
+    METRIC(OFF_SITE_CONFIGURED, "payledger_off_site_configured", GAUGE,                            \
+           "1 if this node's machine is configured to copy its backup off site")                   \
+    METRIC(OFF_SITE_TIME, "payledger_off_site_timestamp_seconds", GAUGE,                           \
+           "When the newest backup run that was copied off site began; 0 if none is recorded")     \
+    METRIC(OFF_SITE_SEQ, "payledger_off_site_seq", GAUGE, "The seq that this copy reaches")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

@@ -293,6 +293,26 @@ static void status_backup(const struct console *console, const struct value *sta
                   (long long)member_integer(backup, "node"));
 }
 
+static void status_off_site(const struct console *console, const struct value *status)
+{
+    const struct value *copy = member(status, "off_site");
+    if (copy == NULL) {
+        return;
+    }
+    const long long node = member_integer(copy, "node");
+    if (member(copy, "time") == NULL) {
+        (void)fprintf(console->out,
+                      "off-site copy: NONE recorded; check payledger-off-site.timer and its job on "
+                      "node %lld\n",
+                      node);
+        return;
+    }
+    char age[SPAN_TEXT_BYTES];
+    age_format(copy, age);
+    (void)fprintf(console->out, "off-site copy: %s old, up to seq %lld, of node %lld\n", age,
+                  (long long)member_integer(copy, "seq"), node);
+}
+
 static void status_problem(const struct console *console, const struct value *problem)
 {
     const bool is_error = text_equal(member_text(problem, "severity"), TEXT("error"));
@@ -420,6 +440,7 @@ enum client_exit status_run(struct console *console)
         table_print(&table, console->out);
         table_deinit(&table);
         status_backup(console, reply.result);
+        status_off_site(console, reply.result);
         status_level(console, reply.result);
         status_starting(console, reply.result);
     }

@@ -65,6 +65,7 @@ const struct named_schema named_schemas[] = {
     {"RecentErrors", recent_errors_schema},
     {"NewestBackup", newest_backup_schema},
     {"BackupCheck", backup_check_schema},
+    {"OffSiteCopy", off_site_schema},
     {"NodeStatus", node_status_schema},
     {"BusyClient", busy_client_schema},
     {"NodeClock", node_clock_schema},

@@ -145,6 +145,13 @@ function clientsTable(signal) {
 const lastCheck = ({ backup_check: check }) => !check ? 'None'
   : `${check.passed ? 'Passed' : 'Failed'} ${duration(1000 * check.age_seconds)} ago`
 
+/**
+ * @param {Status} status
+ * @returns {Record<string, string>}
+ */
+const offSite = ({ off_site: copy }) => !copy ? {} : { 'Off-site copy':
+  copy.age_seconds === undefined ? 'None' : `${duration(1000 * copy.age_seconds)} old` }
+
 /** @param {Route} route */
 export async function clusterView({ signal }) {
   if (samples.length === 0) return [heading('Cluster'), hiddenCluster()]
@@ -156,7 +163,7 @@ export async function clusterView({ signal }) {
       + '>Certificate|Version|>Uptime', status.nodes.map((node) => nodeRow(node, status))))
     update(backup, status.backup ? facts('figures', {
       Age: duration(1000 * status.backup.age_seconds), 'Up to seq': grouped(status.backup.seq),
-      Node: String(status.backup.node), 'Last check': lastCheck(status) })
+      Node: String(status.backup.node), 'Last check': lastCheck(status), ...offSite(status) })
       : note('No backup is recorded.'))
     update(errors, facts('figures', { Overloaded: grouped(overloaded), Unknown: grouped(unknown),
       Other: grouped(Math.max(all - overloaded - unknown, 0)) }))

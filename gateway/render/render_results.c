@@ -159,6 +159,27 @@ static const struct cluster_node *backup_check_node(const struct cluster_status 
     return newest;
 }
 
+/* 0 if the node has copied no backup off site. */
+static uint64_t off_site_s(const struct cluster_node *node)
+{
+    const uint64_t time_s = node->counters[METRIC_OFF_SITE_TIME];
+    return time_s <= TIME_NS_MAX / NS_PER_SECOND ? time_s : 0;
+}
+
+/* The node with the newest off-site copy, or else one that should have a copy, or NULL. */
+static const struct cluster_node *off_site_node(const struct cluster_status *status)
+{
+    const struct cluster_node *newest = NULL;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        const struct cluster_node *node = &status->nodes[i];
+        if (node->counters[METRIC_OFF_SITE_CONFIGURED] != 0 &&
+            (newest == NULL || off_site_s(node) > off_site_s(newest))) {
+            newest = node;
+        }
+    }
+    return newest;
+}
+
 static uint64_t seconds_since(uint64_t time_s, int64_t wall_ns)
 {
     const uint64_t now_s = (uint64_t)(wall_ns / NS_PER_SECOND);

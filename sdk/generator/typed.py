@@ -29,6 +29,7 @@ OBJECTS = {
     "LegResult": "one movement of a payment, as the ledger recorded it",
     "Mandate": "a permission for a user to pay from accounts that are not its own",
     "NewestBackup": "the newest backup that is known",
+    "OffSiteCopy": "the newest backup that was copied off site",
     "NodeClock": "the state of a node's clock",
     "NodeStatus": "the state of one node of the cluster",
     "Payment": "a recorded payment of any kind, with its current status",

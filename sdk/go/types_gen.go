@@ -770,6 +770,18 @@ type BackupCheck struct {
 	AgeSeconds int64 `json:"age_seconds"`
 }
 
+// OffSiteCopy is the newest backup that was copied off site.
+type OffSiteCopy struct {
+	// Node: the node whose machine makes the copy
+	Node int64 `json:"node"`
+	// Seq: the seq that the copy reaches; absent until a copy has succeeded
+	Seq int64 `json:"seq,omitempty"`
+	// Time: when the copied backup run began
+	Time *time.Time `json:"time,omitempty"`
+	// AgeSeconds: the seconds since then
+	AgeSeconds int64 `json:"age_seconds,omitempty"`
+}
+
 // NodeStatus is the state of one node of the cluster.
 type NodeStatus struct {
 	// ID: number of the node
@@ -2483,6 +2495,8 @@ type ClusterStatusResult struct {
 	Backup *NewestBackup `json:"backup,omitempty"`
 	// BackupCheck: a failed check of a backup, or else the newest check: node, passed, time, age_seconds
 	BackupCheck *BackupCheck `json:"backup_check,omitempty"`
+	// OffSite: the newest off-site copy, if one is configured: node, seq, time, age_seconds
+	OffSite *OffSiteCopy `json:"off_site,omitempty"`
 }
 
 // ClusterClockResult is the result of cluster.clock. Returns ledger time and each node's clock offset.

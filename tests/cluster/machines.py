@@ -3,11 +3,13 @@ import os
 import subprocess
 import tempfile
 import time
+from pathlib import Path
 
 from cluster import patient, wait_until
 from subprocesses import output
 
 NAMESPACES = ["--mount", "--pid", "--ipc", "--uts", "--cgroup"]
+SCRIPT = Path(__file__).resolve().with_name("machine")
 
 
 class Unavailable(Exception):
@@ -40,15 +42,20 @@ def new_cgroup():
 
 
 class Machine:
-    """With a `shared` directory, it sees that at the same path, and uses the test's network."""
+    """With a `shared` directory, it sees that at the same path, and uses the test's network.
+    Otherwise it has only a loopback interface: its own, or that of the machine `beside`."""
 
-    def __init__(self, folder, *shared):
-        self.cgroup = new_cgroup()
+    def __init__(self, folder, *shared, beside=None):
         self.namespaces = NAMESPACES if shared else [*NAMESPACES, "--net"]
+        network = ["nsenter", "--net", "-t", beside.first()] if beside else []
+        self.boot(*network, "unshare", *(NAMESPACES if beside else self.namespaces),
+                  "--kill-child", SCRIPT, folder, *shared)
+
+    def boot(self, *command):
+        self.cgroup = new_cgroup()
         self.outer = subprocess.Popen(
             ["sh", "-ec", 'echo $$ >"$0/cgroup.procs"; exec "$@"', self.cgroup, "setpriv",
-             "--pdeathsig", "KILL", "unshare", *self.namespaces, "--kill-child",
-             os.path.join(os.path.dirname(os.path.abspath(__file__)), "machine"), folder, *shared],
+             "--pdeathsig", "KILL", *command],
             stdin=subprocess.DEVNULL, start_new_session=True)
         try:
             retry(lambda: self.sh("systemctl is-active systemd-journald"))
@@ -59,11 +66,23 @@ class Machine:
     def close(self):
         self.outer.kill()
         self.outer.wait()
-        retry(lambda: output("find", self.cgroup, "-type", "d", "-delete"))
+        if os.path.exists(self.cgroup):
+            retry(lambda: output("find", self.cgroup, "-type", "d", "-delete"))
+
+    def reboot(self):
+        """Kills every process, and starts a new systemd on the same files."""
+        spaces, own = f"/proc/{self.first()}/ns", f"/proc/{os.getpid()}/fd"
+        with open(f"{spaces}/mnt", "rb") as mounts, open(f"{spaces}/net", "rb") as network:
+            self.close()
+            self.boot("nsenter", f"--mount={own}/{mounts.fileno()}",
+                      f"--net={own}/{network.fileno()}", "unshare", *NAMESPACES, "--kill-child",
+                      "bash", "-c", SCRIPT.read_text(), "machine", "--again")
+
+    def first(self):
+        return output("pgrep", "-P", str(self.outer.pid), "-x", "systemd")
 
     def sh(self, script):
-        first = output("pgrep", "-P", str(self.outer.pid), "-x", "systemd")
-        return output("nsenter", "-t", first, *self.namespaces, "env", "-i",
+        return output("nsenter", "-t", self.first(), *self.namespaces, "env", "-i",
                       "PATH=/usr/sbin:/usr/bin", "sh", "-ec", script)
 
     async def until(self, script):

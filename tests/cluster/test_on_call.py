@@ -1,24 +1,21 @@
 """The person on call can see who is busy, what is wrong, and whether the backup works."""
 import asyncio
 import json
-import os
 import pathlib
 import re
 import shutil
 import signal
-import subprocess
 import time
 
 from api_keys import close, new_user, posted_code
-from backups import Backup, prepared, where
+from backups import Backup
 from book import Book, Pulse
 from client import new_id
-from cluster import inherited, patient, wait_until
+from cluster import wait_until
 from command_line import pay_tool
 from fake_clock import DAY_S, clocks
-from harness import case, require_program
+from harness import case
 from health import problems, reload, shown
-from manual import page_text
 from preload import preloaded
 from raw import Raw
 
@@ -265,55 +262,6 @@ async def a_run_whose_clock_is_ahead_records_the_ledgers_time(run):
                          lambda status: status.get("backup", {}).get("seq") == seq)
     assert status["backup"]["time"] <= status["nodes"][0]["heard"], status
     await shown(cluster, 1, "its age", lambda status: status["backup"]["age_seconds"] >= 2)
-
-
-@case(180)
-async def the_off_site_copy_restores_the_same_digest(run):
-    require_program("restic", "restic")
-    cluster, backup, end = await backed_up(run)
-    digest = cluster.post(1, "ledger.digest")["result"]
-    assert (digest["seq"], digest["digest"]) == end
-    new = prepared(run, nodes=1)
-    root = pathlib.Path(new.dir)
-    (root / "etc").mkdir()
-    shutil.copy(cluster.config, root / "etc/cluster.conf")
-    places = {"sftp:vault.example.com:payledger": f"{root}/vault", "/root/": f"{root}/",
-              "/backup/payledger": backup.dir, "/etc/payledger": f"{root}/etc",
-              "/var/tmp/recovered": f"{root}/recovered", "/usr/local/sbin/": f"{root}/",
-              "/etc/cron.hourly/": f"{root}/"}
-    page = re.sub("|".join(map(re.escape, places)), lambda found: places[found[0]],
-                  page_text("docs/operations/off-site.md"))
-    setting_up, restoring = page.split("## Restore")
-
-    def sh(script):
-        return subprocess.run(
-            ["sh", "-ec", script], capture_output=True, text=True, timeout=patient(120),
-            check=False,
-            env={"PATH": f"{os.path.abspath(run.build)}:{os.defpath}", "HOME": new.dir,
-                 **inherited()})
-
-    def follow(text):
-        blocks = re.findall(r"^   ```sh\n(.*?)^   ```", text, re.M | re.S)
-        done = sh(re.sub(r"(?m)^   ", "", "".join(blocks)))
-        assert blocks and done.returncode == 0, done
-        return done.stdout
-    follow(setting_up)
-    assert not any(b"paylARCH" in path.read_bytes()
-                   for path in (root / "vault").rglob("*") if path.is_file()), "it is encrypted"
-
-    await cluster.terminate(1)
-    shutil.rmtree(backup.dir)
-    shutil.rmtree(root / "etc")
-    shutil.rmtree(cluster.data_dir(1))
-    os.mkdir(backup.dir)
-    assert sh(f"{root}/payledger-off-site").returncode == 65, "an empty backup is not copied"
-    assert where(follow(restoring)) == end
-    assert (root / f"recovered{root}/etc/cluster.conf").exists()
-    backup.dir = f"{root}/recovered{backup.dir}"
-    assert backup.restore(new) == end
-    new.start()
-    await new.wait_leader()
-    assert new.post(1, "ledger.digest")["result"]["digest"] == digest["digest"]
 
 
 @case(30)

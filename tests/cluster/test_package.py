@@ -52,7 +52,7 @@ async def pay(machine, euros_then):
 
 async def use_backup_timers(machine):
     timers = "payledger-backup.timer payledger-backup-check.timer"
-    machine.sh(f"""systemd-analyze verify --man=no {timers}
+    machine.sh(f"""systemd-analyze verify --man=no {timers} payledger-off-site.timer
         [ "$(systemctl is-enabled {timers} | uniq)" = disabled ]
         systemctl start {timers}
         [ "$(systemctl is-active {timers} | uniq)" = inactive ]

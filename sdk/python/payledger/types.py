@@ -338,6 +338,20 @@ class BackupCheck(TypedDict):
     age_seconds: int
 
 
+class _OffSiteCopy(TypedDict):
+    #: the node whose machine makes the copy
+    node: int
+
+
+class OffSiteCopy(_OffSiteCopy, total=False):
+    #: the seq that the copy reaches; absent until a copy has succeeded
+    seq: int
+    #: when the copied backup run began
+    time: str
+    #: the seconds since then
+    age_seconds: int
+
+
 class NodeStatus(TypedDict):
     #: number of the node
     id: int
@@ -2610,6 +2624,8 @@ class ClusterStatusResult(_ClusterStatusResult, total=False):
     backup: NewestBackup
     #: a failed check of a backup, or else the newest check: node, passed, time, age_seconds
     backup_check: BackupCheck
+    #: the newest off-site copy, if one is configured: node, seq, time, age_seconds
+    off_site: OffSiteCopy
 
 
 class ClusterClockResult(TypedDict):

@@ -301,6 +301,17 @@ export interface BackupCheck {
   age_seconds: number
 }
 
+export interface OffSiteCopy {
+  /** the node whose machine makes the copy */
+  node: number
+  /** the seq that the copy reaches; absent until a copy has succeeded */
+  seq?: number
+  /** when the copied backup run began */
+  time?: string
+  /** the seconds since then */
+  age_seconds?: number
+}
+
 export interface NodeStatus {
   /** number of the node */
   id: number
@@ -2413,6 +2424,8 @@ export interface ClusterStatusResult {
   backup?: NewestBackup
   /** a failed check of a backup, or else the newest check: node, passed, time, age_seconds */
   backup_check?: BackupCheck
+  /** the newest off-site copy, if one is configured: node, seq, time, age_seconds */
+  off_site?: OffSiteCopy
 }
 
 export interface ClusterClockResult {

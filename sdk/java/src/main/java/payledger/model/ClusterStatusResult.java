@@ -35,6 +35,7 @@ import java.util.Map;
  * @param backup the newest complete backup, if one is recorded: node, seq, time, age_seconds
  * @param backupCheck a failed check of a backup, or else the newest check: node, passed, time,
  *     age_seconds
+ * @param offSite the newest off-site copy, if one is configured: node, seq, time, age_seconds
  */
 public record ClusterStatusResult(
     @JsonProperty("cluster") String cluster,
@@ -58,7 +59,8 @@ public record ClusterStatusResult(
     @JsonProperty("nodes") List<NodeStatus> nodes,
     @JsonProperty("counters") Map<String, Long> counters,
     @JsonProperty("backup") NewestBackup backup,
-    @JsonProperty("backup_check") BackupCheck backupCheck) {
+    @JsonProperty("backup_check") BackupCheck backupCheck,
+    @JsonProperty("off_site") OffSiteCopy offSite) {
   /** Takes the members of an earlier release. The others are absent. */
   public ClusterStatusResult(String cluster, String clusterId, String version, long level,
       long levelKnown, long node, Long leader, long term, boolean ready, String reason,
@@ -67,6 +69,17 @@ public record ClusterStatusResult(
       Long> counters, NewestBackup backup) {
     this(cluster, clusterId, version, level, levelKnown, node, leader, term, ready, reason, summary,
         paymentsAccepted, members, up, spare, closed, problems, errorsLastMinute, nodes, counters,
-        backup, null);
+        backup, null, null);
+  }
+
+  /** Takes the members of an earlier release. The others are absent. */
+  public ClusterStatusResult(String cluster, String clusterId, String version, long level,
+      long levelKnown, long node, Long leader, long term, boolean ready, String reason,
+      String summary, boolean paymentsAccepted, long members, long up, long spare, boolean closed,
+      List<Problem> problems, RecentErrors errorsLastMinute, List<NodeStatus> nodes, Map<String,
+      Long> counters, NewestBackup backup, BackupCheck backupCheck) {
+    this(cluster, clusterId, version, level, levelKnown, node, leader, term, ready, reason, summary,
+        paymentsAccepted, members, up, spare, closed, problems, errorsLastMinute, nodes, counters,
+        backup, backupCheck, null);
   }
 }
