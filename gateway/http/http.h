@@ -106,6 +106,8 @@ struct http_response {
     struct text body;
     int64_t wall_ns;        /* for Date */
     uint32_t retry_after_s; /* 0: none */
+    uint32_t ready_node;    /* for /readyz: the node's number; else 0 */
+    bool leads;             /* whether that node is the leader */
     bool keep_alive;
     bool unending;  /* the body has no length, and ends with the connection */
     bool head_only; /* HEAD: the length is told, the body is not sent */

@@ -180,6 +180,10 @@ void http_response_write(struct buffer *out, const struct http_response *respons
     if (response->accept_encoding != NULL) {
         write_format(out, "Accept-Encoding: %s\r\n", response->accept_encoding);
     }
+    if (response->ready_node != 0) {
+        write_format(out, "Payledger-Node: %u\r\nPayledger-Role: %s\r\n", response->ready_node,
+                     response->leads ? "leader" : "follower");
+    }
     if (response->reader.data != NULL) {
         write_format(out, "Access-Control-Allow-Origin: %.*s\r\nVary: Origin\r\n",
                      (int)response->reader.size, response->reader.data);

@@ -252,7 +252,13 @@ static enum route_action route_ready(struct session *session)
         return answer(session, 503, "not ready: the node is stopping\n");
     }
     if (status.ready) {
-        return answer(session, 200, "ready\n");
+        struct http_response response = {.status = 200,
+                                         .content_type = TEXT_PLAIN,
+                                         .body = TEXT("ready\n"),
+                                         .ready_node = status.node,
+                                         .leads = status.leader == status.node};
+        session_respond(session, &response);
+        return ROUTE_ANSWERED;
     }
     char text[sizeof status.ready_reason + 16];
     const int size = snprintf(text, sizeof text, "not ready: %.*s\n",

@@ -217,6 +217,8 @@ static void test_paths_and_methods(void **state)
     check_contains(request_once(rig, "GET /livez?verbose" END, 200), "nosniff");
     check_contains(request_once(rig, "HEAD /livez" END, 200), "Content-Length: 3\r\n");
     check_contains(request_once(rig, "GET /readyz" END, 200), "ready\n");
+    check_contains(request_once(rig, "HEAD /readyz" END, 200),
+                   "Payledger-Node: 1\r\nPayledger-Role: leader\r\n");
     atomic_store(&rig->node.ready, false);
     check_contains(request_once(rig, "GET /readyz" END, 503), "not ready: no leader is known\n");
     check_contains(request_once(rig, "GET /elsewhere" END, 404), "Cache-Control: no-store");
