@@ -161,7 +161,7 @@ async def queued_calls_get_the_code_that_holds_them_up(t):
         assert not [one for one in errors if "param" in one["data"]]
 
     _, key = await t.user(rate=1)
-    await all_fail_with("overloaded", await t.client(key=key), 150, 0.5)
+    await all_fail_with("overloaded", await t.client(key=key, in_order=True), 150, 0.5)
     proxy, client = await t.behind(instead(error("no_leader")))
     stuck = []
     for count in range(1, 5):  # these take all slots

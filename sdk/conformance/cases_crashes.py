@@ -47,8 +47,9 @@ async def no_payment_or_event_is_lost_when_leaders_die(t):
             assert value(outcome)["id"] == one["params"]["id"]
 
     victim = await t.together(cluster.follower)
-    while value(await client.one(call("cluster.status")))["node"] != victim:
-        client = await t.client()
+    urls = t.ledger.urls(t.target.scheme)
+    client = await t.client(urls[victim - 1], *urls, in_order=True)
+    value(await client.one(call("cluster.status")))
 
     async def stop():
         cluster.pause(victim)

@@ -49,7 +49,7 @@ import os, signal, socket
 from concurrent.futures import ThreadPoolExecutor
 from payledger import Client, new_id
 client = Client([url.replace("127.0.0.1", "localhost") for url in
-                 os.environ["PAYLEDGER_NODES"].split(",")], timeout=60)
+                 os.environ["PAYLEDGER_NODES"].split(",")], timeout=60, in_order=True)
 
 def pay(_):
     id_ = new_id()

@@ -14,12 +14,22 @@ const camel = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase(
 const milliseconds = (seconds) => seconds === undefined ? undefined : seconds * 1000
 
 // The time limit of an attempt is no option of the library, so this reaches into it.
-const { Flight } = createRequire(createRequire(import.meta.url).resolve('payledger'))('./flight.js')
+const inner = createRequire(createRequire(import.meta.url).resolve('payledger'))('./flight.js')
+const { Flight, Route } = inner
 const fly = Flight.prototype.run
 let attemptFactor = 1
 Flight.prototype.run = function () {
   this.attemptMs *= attemptFactor
   return fly.call(this)
+}
+
+const routes = new Map()
+let opening
+inner.Route = class extends Route {
+  constructor(...all) {
+    super(...all)
+    routes.set(opening, this)
+  }
 }
 
 function revive(_, value) {
@@ -59,10 +69,11 @@ function invoke(client, { method, params, timeout, tag, raw, mutate }) {
 }
 
 const commands = {
-  open({ client, options: { timeout, fetch: useFetch, ...options }, own }) {
+  open({ client, options: { timeout, fetch: useFetch, in_order: inOrder, ...options }, own }) {
+    opening = client
     const create = (all) => own ? library.Client.withKey(own[0], all) : new library.Client(all)
     retries.set(client, 0)
-    clients.set(client, create({ ...options, timeoutMs: milliseconds(timeout),
+    clients.set(client, create({ ...options, inOrder, timeoutMs: milliseconds(timeout),
       fetch: useFetch ? fetch : undefined,
       onRetry() {
         retries.set(client, retries.get(client) + 1)
@@ -92,6 +103,14 @@ const commands = {
   cancel: ({ tags }) => tags.forEach((tag) => controllers.get(tag).abort()),
   close: ({ client }) => clients.get(client).close(),
   stretch({ factor }) { attemptFactor = factor },
+  /** Stops the clock of the client's steering, and replaces the measured round trips. */
+  pretend({ client, now, trips }) {
+    const route = routes.get(client)
+    route.now = () => now * 1000
+    route.survey = async (dial) => (await Route.prototype.survey.call(route, dial, 60_000, 60_000))
+      .map((one, at) => one.tripMs < Infinity ? { ...one, tripMs: trips[at] } : one)
+  },
+  measuring: ({ client }) => routes.get(client).endSurvey !== undefined,
   warnings: () => warnings.splice(0),
   retries: ({ client }) => retries.get(client),
   apply: ({ name, inputs }) => Promise.all(inputs.map((input) =>

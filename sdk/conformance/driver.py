@@ -6,6 +6,7 @@ import functools
 import inspect
 import json
 import logging
+import math
 import os
 import pickle
 import re
@@ -13,10 +14,11 @@ import sys
 import traceback
 
 import payledger
-from payledger import _flight
+from payledger import _flight, _survey
 
 ASYNC = sys.argv[1] == "async"
 ATTEMPT_SECONDS = _flight.ATTEMPT_SECONDS
+SURVEY_SECONDS = _survey.SURVEY_SECONDS
 # With PYTHONUNBUFFERED, sys.stdout drops the rest of a write that a stop signal cuts short.
 output = open(sys.stdout.fileno(), "w", encoding="utf-8", closefd=False)
 clients, tagged, retries, warnings = {}, {}, [], []
@@ -116,6 +118,20 @@ class Commands:
 
     def stretch(factor):
         _flight.ATTEMPT_SECONDS = ATTEMPT_SECONDS * factor
+        _survey.SURVEY_SECONDS = SURVEY_SECONDS
+
+    def pretend(client, now, trips):
+        """Stops the clock of the client's steering, and replaces the measured round trips."""
+        def choose(readings):
+            for reading, trip in zip(readings, trips):
+                reading.trip = trip / 1000 if reading.trip < math.inf else math.inf
+            return type(route)._choose(route, readings)
+        route = clients[client]._route
+        route.clock, route._choose, _survey.SURVEY_SECONDS = lambda: now, choose, 60
+
+    def measuring(client):
+        clients[client]._route.collect()
+        return bool(clients[client]._route.survey)
 
     def retries(client):
         return len(retries)

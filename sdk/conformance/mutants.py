@@ -7,6 +7,7 @@ from pathlib import Path
 
 import compiled
 import mutants_compiled
+import mutants_steering
 from world import SDK, Driver, compiled_targets, node_targets, python_targets, run
 
 CASE_SECONDS_MAX = 25  # some mutants make a call hang
@@ -16,6 +17,7 @@ BROKEN = re.compile("driver exited|SyntaxError|NameError|ReferenceError|Attribut
 # node-http, node-ws, node-fetch, python-sync, python-http, python-ws, or python for sync and http.
 # mutants_compiled.py has those for go-http and java-http.
 MUTANTS = {
+    **mutants_steering.MUTANTS,
     "amounts_and_ids_match_the_vectors": [
         ("parsing never rounds", "node-http | money.js | decimals.length > scale | false",
          "python-sync | _values.py | len(decimals) > scale | False")],
@@ -133,8 +135,7 @@ MUTANTS = {
          "node-http | flight.js | last.data.code !== 'overloaded' | true",
          'python | _flight.py | code != "overloaded" | True'),
         ("failures together move it once", "node-http | flight.js | this.turn === turn | true",
-         "python | _flight.py | if self.turn == attempt.turn: | "
-         "attempt.turn = self.turn\n        if True:")],
+         "python | _flight.py | self.turn == attempt.turn | True")],
     "clients_leave_a_cut_off_node_behind_one_address": [
         ("failing connections are replaced",
          "node-http | flight.js | this.generation === generation | false",

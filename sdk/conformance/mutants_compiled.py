@@ -60,7 +60,7 @@ MUTANTS = {
         ("a retry has the same bytes",
          "go-http | flight.go | f.blame(a, failed) | f.blame(a, failed); "
          'f.calls[0].params = bytes.Replace(f.calls[0].params, []byte(":7}"), []byte(":8}"), 1)',
-         "java-http | Flight.java | writeBytes(call.params) | writeBytes(new String(call.params, "
+         "java-http | Flight.java | : call.params) | : new String(call.params, "
          'UTF_8).replace(":7}", call.doubt ? ":8}" : ":7}").getBytes(UTF_8))')],
     "doubt_outlasts_a_revoked_key": [
         ("a later refusal does not settle doubt",
@@ -102,7 +102,7 @@ MUTANTS = {
         ("overload does not move the client", 'go-http | flight.go | CodeOverloaded | ""',
          'java-http | Flight.java | equals(ErrorCode.OVERLOADED) | equals("")'),
         ("failures together move it once", "go-http | flight.go | c.turn == a.turn | true",
-         "java-http | Engine.java | turn == attempt.turn | true")],
+         "java-http | Engine.java | steering.turn == attempt.turn | true")],
     "clients_leave_a_cut_off_node_behind_one_address": [
         ("failing connections are replaced",
          "go-http | flight.go | c.transport == a.transport | false",

@@ -111,7 +111,13 @@ class Proxy:
         envelope = {"jsonrpc": "2.0", "id": request["id"]}
         return {**found, **envelope} if isinstance(found, dict) else found
 
+    async def readyz(self, _request):
+        """A client does not move to or from an address that hides /readyz."""
+        return web.Response(status=404)
+
     async def _handle(self, request):
+        if request.path.endswith("/readyz"):
+            return await self._spawn(self.readyz(request))
         transport = request.transport
         self.transports.add(transport)
         if self.refusal:

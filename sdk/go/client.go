@@ -35,7 +35,7 @@ type Client struct {
 
 	mu                     sync.Mutex
 	plain, payments, polls *lane
-	turn                   int             // counts failovers, and selects the node in use
+	turn                   int             // only grows, and selects the node in use
 	transport              *http.Transport // the current generation of connections
 	renewed                time.Time       // when that generation began
 	requests               int64
@@ -43,6 +43,7 @@ type Client struct {
 	failures               map[string]*failure // of each node that has not served a request since
 	delays                 map[string]delay    // by method
 	warned                 map[string]bool
+	steering
 }
 
 // delay is the latest error that held up all calls of a method.
@@ -69,6 +70,12 @@ func New(config Config) (*Client, error) {
 	c := &Client{config: config, closing: make(chan struct{}), turn: int(random(1)[0]),
 		answered: map[string]bool{}, failures: map[string]*failure{}, delays: map[string]delay{},
 		warned: map[string]bool{}}
+	if config.InOrder {
+		c.turn = 0
+	}
+	c.steering = steering{clock: time.Now, readings: make([]reading, len(config.Nodes)),
+		home: c.turn % len(config.Nodes), interval: intervalMin, pauseTime: intervalMin,
+		measure: func(ctx context.Context, url string, r *reading) { c.probe(ctx, url, r, surveyTime) }}
 	c.Services = newServices(c)
 	c.transport = &http.Transport{TLSClientConfig: trust, IdleConnTimeout: idleMax,
 		DialContext: (&net.Dialer{Timeout: attemptTimeMax}).DialContext, DisableCompression: true,
@@ -96,6 +103,9 @@ func (c *Client) Close() error {
 	c.mu.Lock()
 	if !c.closed() {
 		close(c.closing)
+	}
+	if c.endSurvey != nil {
+		c.endSurvey()
 	}
 	c.mu.Unlock()
 	c.running.Wait()

@@ -47,7 +47,10 @@ type Config struct {
 	// WrapTransport wraps the HTTP transport once, for example for tracing. A request for a single
 	// call has the values of that call's context. Requests contain the API key. The client cannot
 	// see what a wrapper has sent, so a write that fails to connect is then ErrOutcomeUnknown.
+	// The wrapper also gets the requests for /readyz, which have no key and no caller's values.
 	WrapTransport func(http.RoundTripper) http.RoundTripper
+	// InOrder starts at the first node, fails over in the given order, and measures nothing.
+	InOrder bool
 }
 
 // Retry describes a failed attempt.

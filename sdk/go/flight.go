@@ -94,7 +94,7 @@ func (c *Client) blame(a *attempt, failed *failure) {
 // moveOn goes to the next node. Attempts that fail together move the client once.
 func (c *Client) moveOn(a *attempt) {
 	if c.turn == a.turn {
-		c.turn++
+		c.failOver()
 	}
 	// Behind a load balancer, only a new connection can reach another node.
 	if c.transport == a.transport && time.Since(c.renewed) >= generationMin {
@@ -173,6 +173,8 @@ func (f *flight) noteReply(a *attempt) (failed *failure, wait time.Duration) {
 		}
 		if one.last.Data.Code != CodeOverloaded {
 			f.moveOn(a)
+		} else {
+			f.overloaded()
 		}
 		if !one.ended {
 			wait = longer(wait, longer(one.last.retryAfter(), backoffMin))
@@ -185,10 +187,13 @@ func (f *flight) noteReply(a *attempt) (failed *failure, wait time.Duration) {
 func (f *flight) exchange() (*attempt, *failure) {
 	f.requests++
 	a := &attempt{id: f.requests, turn: f.turn, transport: f.transport,
-		url: f.config.Nodes[f.turn%len(f.config.Nodes)]}
+		url: f.config.Nodes[f.here()]}
 	calls, limit := f.calls, f.limit
 	if calls[0].poll {
 		limit = longer(limit, pollTime)
+	}
+	if !calls[0].write && f.reached[calls[0].method] < f.floor {
+		a.floor = f.floor
 	}
 	f.attempt = a
 	f.mu.Unlock()
@@ -201,10 +206,17 @@ func (f *flight) exchange() (*attempt, *failure) {
 		}
 	}
 	cancel()
+	var at position
+	if failed == nil && f.steers() {
+		at = r.position()
+	}
 	f.mu.Lock()
 	f.attempt = nil
 	if failed != nil {
 		return a, failed
+	}
+	if f.steers() {
+		f.observe(a, calls[0], r.Error, at)
 	}
 	if r.Error == nil {
 		f.lane.grow()
@@ -225,11 +237,11 @@ func (f *flight) exchange() (*attempt, *failure) {
 	return a, nil
 }
 
-func requestBody(id int64, calls []*call) []byte {
+func requestBody(id, floor int64, calls []*call) []byte {
 	const head = `{"jsonrpc":"2.0","id":%d,"method":`
 	if len(calls) == 1 {
 		method, _ := json.Marshal(calls[0].method)
-		return fmt.Appendf(nil, head+`%s,"params":%s}`, id, method, calls[0].params)
+		return fmt.Appendf(nil, head+`%s,"params":%s}`, id, method, withFloor(calls[0].params, floor))
 	}
 	size := envelopeBytesMax
 	for _, one := range calls {
@@ -283,7 +295,7 @@ func (f *flight) pause(retry Retry) {
 	}
 }
 
-func longer(a, b time.Duration) time.Duration {
+func longer[T ~int64](a, b T) T {
 	if a > b {
 		return a
 	}

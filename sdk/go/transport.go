@@ -92,6 +92,7 @@ const (
 type attempt struct {
 	id        int64
 	turn      int
+	floor     int64 // the seq that this read must include after a move
 	url       string
 	transport *http.Transport
 	state     atomic.Int32
@@ -114,6 +115,9 @@ func (a *attempt) silence() string {
 type currentTransport struct{ client *Client }
 
 func (t currentTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	if own, ok := request.Context().Value(surveyTransport{}).(*http.Transport); ok {
+		return own.RoundTrip(request)
+	}
 	t.client.mu.Lock()
 	transport := t.client.transport
 	t.client.mu.Unlock()
@@ -155,7 +159,7 @@ func (c *Client) post(ctx context.Context, a *attempt, calls []*call) (*reply, *
 			}
 		},
 	})
-	body := requestBody(a.id, calls)
+	body := requestBody(a.id, a.floor, calls)
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, a.url, bytes.NewReader(body))
 	if err != nil {
 		return nil, networkFailure(err)

@@ -64,6 +64,12 @@ final class Driver {
         case "iterate" -> () -> iterate(client, command);
         case "scale" -> () -> client.scale(command.get("code").asText());
         case "stretch" -> () -> System.setProperty("attemptFactor", command.get("factor").asText());
+        case "pretend" -> () -> pretend(client.engine, command);
+        case "measuring" -> () -> {
+          synchronized (client.engine) {
+            return client.engine.steering.survey != null;
+          }
+        };
         case "retries" -> RETRIES.get(name)::get;
         case "warnings" -> () -> {
           List<String> found = new ArrayList<>();
@@ -90,6 +96,23 @@ final class Driver {
     }
   }
 
+  /** Stops the clock of the client's steering, and replaces the measured round trips. */
+  private static Object pretend(Engine engine, JsonNode command) {
+    synchronized (engine) {
+      engine.steering.clock = seconds(command.get("now"))::toMillis;
+      engine.steering.measure = survey -> {
+        List<Survey.Reading> readings = survey.run(engine.nodes, engine.transport.tls, 60_000);
+        for (int i = 0; i < readings.size(); i++) {
+          if (readings.get(i).ready()) {
+            readings.get(i).tripMs = command.get("trips").get(i).asDouble();
+          }
+        }
+        return readings;
+      };
+    }
+    return null;
+  }
+
   private static Duration seconds(JsonNode count) {
     return Duration.ofMillis(Math.round(count.asDouble() * 1000));
   }
@@ -100,7 +123,7 @@ final class Driver {
     ClientBuilder builder = own == null ? Client.builder().key(options.path("key").asText())
         : Client.withKey(own.get(0).textValue());
     CLIENTS.put(name, builder.nodes(Json.read(options.get("nodes"), String[].class))
-        .ca(options.path("ca").textValue())
+        .ca(options.path("ca").textValue()).inOrder(options.path("in_order").asBoolean())
         .timeout(seconds(options.get("timeout"))).coalesce(options.path("coalesce").asBoolean(true))
         .onRetry(retry -> {
           count.incrementAndGet();

@@ -59,6 +59,7 @@ class Link:
         self.received = 0
         self.socket: aiohttp.ClientWebSocketResponse | None = None  # set once logged in
         self.greeted = asyncio.Event()
+        self.order = asyncio.Lock()  # no request overtakes those that waited for the login
         self.idle: asyncio.TimerHandle | None = None
         self.task = asyncio.create_task(self._run(session, key))
 
@@ -70,7 +71,8 @@ class Link:
             self.polls.add(attempt.id)
         received = self.received
         try:
-            await self.greeted.wait()
+            async with self.order:
+                await self.greeted.wait()
             if self.socket is not None and not waiter.done():
                 attempt.begin()
                 await self.socket.send_str(attempt.body.decode())

@@ -10,9 +10,9 @@ from typing import Any, Coroutine, Mapping, Sequence
 from ._async_api import Api
 from ._call import Call
 from ._errors import LedgerError, Refused
-from ._flight import REQUESTS_MAX, Route
+from ._flight import REQUESTS_MAX
 from ._json import Fields, present
-from ._lanes import Lane, PaymentLane
+from ._lanes import AsyncRoute, Lane, PaymentLane
 from ._listing import AsyncListing, Query
 from ._settings import KEY_OMITTED, TIMEOUT_DEFAULT, Settings, required_key
 from ._wrappers import (check_defaults, check_fields, check_nulls, check_result, needs_look_up,
@@ -32,19 +32,20 @@ class AsyncClient(Api):
             Default: the file in PAYLEDGER_CA, unless a node is an http or ws URL.
         timeout: the deadline of each call in seconds, including all retries.
         coalesce: whether concurrent payments travel in one request.
+        in_order: start at the first node, fail over in the given order, and measure nothing.
     """
 
     def __init__(self, nodes: str | Sequence[str] | None = None, *,
                  key: str | None = KEY_OMITTED,
                  ca: str | None = None, timeout: float = TIMEOUT_DEFAULT,
-                 coalesce: bool = True) -> None:
+                 coalesce: bool = True, in_order: bool = False) -> None:
         super().__init__()
         try:
             from ._aiohttp import Transport
         except ModuleNotFoundError as error:
             raise ImportError("AsyncClient needs aiohttp: install payledger[async]") from error
-        self._settings = Settings(nodes, key, ca, timeout)
-        self._route = route = Route(self._settings.nodes)
+        self._settings = Settings(nodes, key, ca, timeout, in_order)
+        self._route = route = AsyncRoute(self._settings)
         self._transport = Transport(self._settings)
         self._plain = Lane(route, self._transport.send, REQUESTS_MAX)
         self._polls = Lane(route, self._transport.send, math.inf)
@@ -105,6 +106,7 @@ class AsyncClient(Api):
         """Ends follow loops, rejects new calls, waits for running calls and closes the sockets."""
         self._own_loop()
         self._closed = True
+        self._route.close()
         for call in self._running:
             if call.following:
                 call.end(None, call.closed())

@@ -9,6 +9,8 @@ import time
 
 from ._call import Call, retry_after
 from ._json import Fields, decode
+from ._settings import Settings
+from ._steering import Steering, with_floor
 from ._transport import ACCESS_CLASS, Attempt, Failure, is_general_delay, is_reply
 
 ATTEMPT_SECONDS = 2.0
@@ -27,13 +29,11 @@ logger = logging.getLogger("payledger")
 _random = random.SystemRandom()  # independent of the application's seed, and of fork
 
 
-class Route:
+class Route(Steering):
     """The nodes of a client, and the one that is in use."""
 
-    def __init__(self, nodes: list[str]) -> None:
-        self.nodes = nodes
-        # Only grows, so that attempts which fail together move the client once.
-        self.turn = _random.randrange(len(nodes))
+    def __init__(self, settings: Settings) -> None:
+        super().__init__(settings)
         self.generation = 0
         self.renewable_at = time.monotonic()
         self.answered: set[str] = set()  # the nodes that have ever replied
@@ -45,8 +45,9 @@ class Route:
         self.failures: dict[str, Failure] = {}
 
     def move_on(self, attempt: Attempt) -> None:
-        if self.turn == attempt.turn:
-            self.turn = attempt.turn + 1
+        with self.lock:
+            if self.turn == attempt.turn:
+                self.fail_over()
         # Behind a load balancer, only a new connection can reach another node.
         if self.generation == attempt.generation and time.monotonic() >= self.renewable_at:
             self.generation += 1
@@ -107,12 +108,13 @@ class Flight:
         if not self.calls:
             return None
         route, poll = self.route, self.calls[0].poll
-        turn, id_ = route.turn, next(route.ids)
+        with route.lock:
+            turn, floor, id_ = route.turn, route.floor_of(self.calls[0]), next(route.ids)
         method, params = self.request()
         body = b'{"jsonrpc":"2.0","id":%d,"method":"%s","params":%s}' % (
-            id_, method.encode(), params)
+            id_, method.encode(), with_floor(params, floor) if floor else params)
         self.attempt = Attempt(route.nodes[turn % len(route.nodes)], turn, route.generation, id_,
-                               body, poll, max(self.seconds, POLL_SECONDS if poll else 0))
+                               body, poll, max(self.seconds, POLL_SECONDS if poll else 0), floor)
         return self.attempt
 
     def timed_out(self, attempt: Attempt) -> Failure:
@@ -124,6 +126,8 @@ class Flight:
         """Applies the outcome of an attempt. Returns the seconds to wait before the next one."""
         self.attempt = None
         route, wait = self.route, 0.0
+        if not isinstance(outcome, Failure):
+            route.observe(attempt, self.calls[0], outcome)
         try:
             failure = outcome if isinstance(outcome, Failure) else self.judge(outcome)
         except (AttributeError, RecursionError, TypeError, ValueError):
@@ -155,6 +159,8 @@ class Flight:
                         route.note_delay(call, call.last)
                     if code != "overloaded":
                         route.move_on(attempt)
+                    else:
+                        route.overloaded()
                     if not call.done():
                         wait = max(wait, retry_after(call.last), BACKOFF_SECONDS)
         self.calls = [call for call in self.calls if not call.done()]

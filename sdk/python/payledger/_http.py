@@ -9,7 +9,7 @@ import selectors
 import socket
 import threading
 import time
-from typing import Any
+from typing import Any, Callable
 from urllib.parse import urlsplit
 
 from ._json import Fields
@@ -82,7 +82,8 @@ class _Reader(io.RawIOBase):
 class Connection:
     """A socket as http.client sees it, with one deadline for a whole exchange."""
 
-    def __init__(self, url: str, settings: Settings, deadline: float) -> None:
+    def __init__(self, url: str, settings: Settings, deadline: float,
+                 connected: Callable[[socket.socket], None] = lambda _: None) -> None:
         parts = urlsplit(url)
         tls = settings.tls if parts.scheme == "https" else None
         host, port = parts.hostname or "", parts.port or (443 if tls else 80)
@@ -91,6 +92,7 @@ class Connection:
         self.http = http.client.HTTPConnection(host, port)
         self.idle_since = 0.0
         self.sock = _connect(host, port, deadline)
+        connected(self.sock)
         if tls:
             with self.sock as plain:
                 plain.settimeout(_left(deadline))

@@ -2,12 +2,17 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
+import math
+import time
 from collections import deque
 from typing import Any, Callable, Coroutine
 
 from ._call import Call
 from ._flight import Flight, Route
 from ._json import Fields
+from ._settings import Settings
+from ._steering import INTERVAL_SECONDS_MIN
 from ._transport import ACCESS_CLASS, Attempt, Failure, is_general_delay, is_reply, to_failure
 
 PAYMENT_REQUESTS_MAX = 4
@@ -15,11 +20,61 @@ BATCH_ITEMS_MAX = 1000
 BATCH_BYTES_MAX = 512 << 10
 BATCH_LEGS_MAX = 4096  # keeps replies below 4 MiB, above which the node omits balances
 RATE_RETRY_MS = 100  # as in the node's own `overloaded`
+HOLD_SECONDS = 0.2  # and four round trips
+EXTRA_REQUESTS_MAX = 64  # beyond the lanes' limits, to send held calls in their order
 
 Send = Callable[[Attempt], Coroutine[Any, Any, Fields]]
 
 
+class AsyncRoute(Route):
+    """Moves only while no attempt is in flight, so that calls keep their order."""
+
+    def __init__(self, settings: Settings) -> None:
+        super().__init__(settings)
+        self.target = self.turn
+        self.flying = 0  # attempts, except polls
+        self.hold: asyncio.TimerHandle | None = None
+        self.hold_seconds, self.held_at = 0.0, -math.inf
+        self.waiting: list[tuple[Lane, Call | None]] = []
+
+    def aim(self, node: int) -> None:
+        """Holds new calls back for a short time, so that a busy client can move too."""
+        repeated = node == self.target and self.clock() < self.held_at + INTERVAL_SECONDS_MIN
+        self.target = node
+        if not self.flying or node == self.turn % len(self.nodes):
+            super().aim(node)
+            self._release()
+        elif not self.hold and not repeated:
+            trip = max((one.trip for one in self.readings if one.trip < math.inf), default=0)
+            self.hold_seconds, self.held_at = HOLD_SECONDS + 4 * trip, self.clock()
+            self.hold = asyncio.get_running_loop().call_later(self.hold_seconds, self._release)
+
+    def count(self, change: int) -> None:
+        self.flying += change
+        if not self.flying:
+            self.aim(self.target)
+
+    def holds(self, lane: Lane, call: Call, queued: bool) -> bool:
+        """Whether a call waits for a move. If so, its lane is resumed afterwards."""
+        if not self.hold:
+            return False
+        self.waiting.append((lane, None if queued else call))
+        if call.deadline - time.monotonic() < 2 * self.hold_seconds:
+            self._release()
+        return True
+
+    def _release(self) -> None:
+        if self.hold:
+            self.hold.cancel()
+            waiting, self.waiting, self.hold = self.waiting, [], None
+            waiting.sort(key=lambda one: one[1] is not None)  # queued calls are the older ones
+            for number, (lane, run) in enumerate(itertools.groupby(waiting, lambda one: one[0])):
+                lane.queue.extend(call for _, call in run if call)
+                lane.dispatch(number < EXTRA_REQUESTS_MAX)
+
+
 class AsyncFlight(Flight):
+    route: AsyncRoute
     wake: asyncio.Future[None] | None = None
 
     def interrupt(self) -> None:
@@ -29,9 +84,11 @@ class AsyncFlight(Flight):
     async def run(self, send: Send) -> None:
         while attempt := self.plan():
             task = asyncio.create_task(self._exchange(send, attempt))
+            self.route.count(0 if attempt.poll else 1)
             try:
                 await self._sleep(attempt.seconds)
             finally:
+                self.route.count(0 if attempt.poll else -1)
                 finished = not task.cancel() and not task.cancelled()
             if attempt.abandoned:
                 return
@@ -59,17 +116,19 @@ class AsyncFlight(Flight):
 
 
 class Lane:
-    def __init__(self, route: Route, send: Send, slots: float) -> None:
+    def __init__(self, route: AsyncRoute, send: Send, slots: float) -> None:
         self.route = route
         self.send = send
         self.slots = slots
         self.queue: deque[Call] = deque()
         self.tasks: set[asyncio.Task[None]] = set()
+        self.extras: set[asyncio.Task[None]] = set()  # the tasks without a slot
         self.scheduled = False
 
     def add(self, call: Call) -> None:
-        self.queue.append(call)
-        self._schedule()
+        if not self.route.holds(self, call, False):
+            self.queue.append(call)
+            self._schedule()
 
     def take(self) -> AsyncFlight | None:
         while self.queue:
@@ -81,23 +140,34 @@ class Lane:
     def _schedule(self) -> None:
         if not self.scheduled:
             self.scheduled = True
-            asyncio.get_running_loop().call_soon(self._dispatch)
+            asyncio.get_running_loop().call_soon(self._wake)
 
-    def _dispatch(self) -> None:
+    def _wake(self) -> None:
         self.scheduled = False
+        self.route.collect()
+        if not (self.queue and self.route.holds(self, self.queue[0], True)):
+            self.dispatch(False)
+
+    def dispatch(self, extra: bool) -> None:
+        """Starts flights for the queue. With `extra`, the first one needs no slot."""
         # A flight keeps its slot through its retries.
-        while len(self.tasks) < self.slots and (flight := self.take()):
+        while (extra or len(self.tasks) - len(self.extras) < self.slots) and \
+                (flight := self.take()):
             task = asyncio.create_task(flight.run(self.send))
             self.tasks.add(task)
             task.add_done_callback(self._release)
+            if extra:
+                self.extras.add(task)
+                extra = False
 
     def _release(self, task: asyncio.Task[None]) -> None:
         self.tasks.discard(task)
+        self.extras.discard(task)
         self._schedule()
 
 
 class PaymentLane(Lane):
-    def __init__(self, route: Route, send: Send) -> None:
+    def __init__(self, route: AsyncRoute, send: Send) -> None:
         super().__init__(route, send, PAYMENT_REQUESTS_MAX)
         self.item_limit = BATCH_ITEMS_MAX
         self.halves: list[list[Call]] = []  # of rejected batches; each is sent by itself

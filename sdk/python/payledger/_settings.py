@@ -63,7 +63,10 @@ def _environment_ca() -> str | None:
 
 class Settings:
     def __init__(self, nodes: str | Sequence[str] | None, key: str | None, ca: str | None,
-                 timeout: float) -> None:
+                 timeout: float, in_order: bool) -> None:
+        if not isinstance(in_order, bool):
+            raise TypeError(f"in_order must be a bool, not {type(in_order).__name__}")
+        self.in_order = in_order
         if key is None and os.environ.get("PAYLEDGER_KEY"):
             logging.getLogger("payledger").warning(
                 "key=None falls back to PAYLEDGER_KEY; omit the key, or use with_key")

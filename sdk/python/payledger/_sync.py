@@ -46,16 +46,18 @@ class Client(Api):
         ca: PEM text of the CA that signed the nodes' certificates. With it, HOST:PORT means HTTPS.
             Default: the file in PAYLEDGER_CA, unless a node is an http or ws URL.
         timeout: the deadline of each call in seconds, including all retries.
+        in_order: start at the first node, fail over in the given order, and measure nothing.
     """
 
     def __init__(self, nodes: str | Sequence[str] | None = None, *,
                  key: str | None = KEY_OMITTED,
-                 ca: str | None = None, timeout: float = TIMEOUT_DEFAULT) -> None:
+                 ca: str | None = None, timeout: float = TIMEOUT_DEFAULT,
+                 in_order: bool = False) -> None:
         super().__init__()
-        self._settings = Settings(nodes, key, ca, timeout)
+        self._settings = Settings(nodes, key, ca, timeout, in_order)
         if any(url.startswith("ws") for url in self._settings.nodes):
             raise ValueError("Client speaks HTTP only: use http or https nodes, or AsyncClient")
-        self._route = Route(self._settings.nodes)
+        self._route = Route(self._settings)
         self._process = _Process(self._settings)
         self._scales: dict[str, int] = {}
         self._closed = False
@@ -110,6 +112,7 @@ class Client(Api):
     def close(self) -> None:
         """Ends follow loops, rejects new calls, waits for running calls and closes the sockets."""
         process, me = self._here(), threading.get_ident()
+        self._route.close()
         with process.changed:
             self._closed = True
             process.pool.close()
@@ -155,6 +158,7 @@ class Client(Api):
     def _here(self) -> _Process:
         inherited = self._process
         if inherited.pid != os.getpid():
+            self._route.lock, self._route.survey = threading.RLock(), None
             self._process = _Process(self._settings)
             inherited.pool.drop_idle()
         return self._process
@@ -186,6 +190,7 @@ class Client(Api):
         def stopped() -> bool:
             return call.following and self._closed
 
+        self._route.collect()
         flight = Flight(self._route, [call])
         while attempt := flight.plan():
             outcome = self._exchange(process.pool, flight, attempt, call)

@@ -35,6 +35,7 @@ class Attempt:
     body: bytes
     poll: bool
     seconds: float
+    floor: int = 0  # the seq that this read must include after a move
     sent: bool = False  # the request may have reached a node
     abandoned: bool = False
     timed_out: bool = False

@@ -55,7 +55,8 @@ export class BaseClient extends Api {
     const http = settings.nodes.every(isSocket) ? undefined : platform.http(settings)
     const socket = settings.nodes.some(isSocket) ? platform.socket(settings) : undefined
     this.#transports = [http, socket]
-    this.#route = new Route(settings, (url) => (isSocket(url) ? socket : http) as Transport)
+    this.#route = new Route(settings, platform.dial,
+      (url) => (isSocket(url) ? socket : http) as Transport)
     const plain = new Lane(this.#route, REQUESTS_MAX)
     const payments = settings.coalesce === false ? plain : new PaymentLane(this.#route)
     this.#lanes = { plain, payments, polls: new Lane(this.#route, Infinity) }
@@ -119,6 +120,7 @@ export class BaseClient extends Api {
   close(): Promise<void> {
     this.#closing ??= new Promise<void>((resolve) => {
       this.#drained = resolve
+      this.#route.close()
       for (const [call, following] of this.#running) if (following) call.abort(closed(call))
       if (this.#running.size === 0) resolve()
     }).then(() => this.#transports.forEach((transport) => transport?.close()))

@@ -2,6 +2,8 @@
 import type { Call } from './call.js'
 import { decode, isObject } from './json.js'
 import type { Settings } from './options.js'
+import { Steering, withFloor } from './steering.js'
+import type { Dial } from './survey.js'
 import { ACCESS_CLASS, Failure, isGeneralDelay, isReply, toFailure } from './transport.js'
 import type { Attempt, Reply, RpcError, Transport } from './transport.js'
 
@@ -17,12 +19,9 @@ const UNIX_TIME = 'is a Unix time' // in the error about a seq that follow would
 const HANG_UP = /^ {2}(http|ws):.*(closed|reset|hang up)/im
 
 /** The nodes of a client, and the one that is in use. */
-export class Route {
-  /** Only grows, so that attempts which fail together move the client once. */
-  turn: number
+export class Route extends Steering {
   generation = 0
   private renewableAt = 0
-  requests = 0
   /** The nodes that have ever replied. */
   readonly answered = new Set<string>()
   /** For each method, the latest error that delayed all its calls, and when it came. */
@@ -31,21 +30,22 @@ export class Route {
   /** The latest failure of each node that has not served a request since. */
   readonly failures = new Map<string, Failure>()
 
-  constructor(readonly settings: Settings, readonly transport: (url: string) => Transport) {
-    this.turn = Math.floor(Math.random() * settings.nodes.length)
+  constructor(settings: Settings, dial: Dial | undefined,
+    readonly transport: (url: string) => Transport) {
+    super(settings, dial)
   }
 
   get url(): string {
-    return this.settings.nodes[this.turn % this.settings.nodes.length]
+    return this.settings.nodes[this.here]
   }
 
   moveOn({ generation }: Attempt, turn: number): void {
-    if (this.turn === turn) this.turn++
     // Behind a load balancer, only a new connection can reach another node.
     if (this.generation === generation && performance.now() >= this.renewableAt) {
       this.generation++
       this.renewableAt = performance.now() + GENERATION_MS_MIN
     }
+    if (this.turn === turn) this.failOver()
   }
 
   noteDelay(call: Call, error: RpcError): void {
@@ -110,12 +110,18 @@ export class Flight {
     for (let number = 1, lost = 0, waits = 0; this.prune(); number++) {
       const { turn, url, generation } = route
       const [method, params] = this.request()
+      const floor = route.floorOf(this.calls[0])
       const id = ++route.requests
       const body = `{"jsonrpc":"2.0","id":${id},"method":${JSON.stringify(method)},` +
-        `"params":${params}}`
+        `"params":${floor ? withFloor(params, floor) : params}}`
       const attempt: Attempt = { url, generation, id, body, poll: this.calls[0].poll, sent: false }
+      if (!attempt.poll) route.count(1)
       const outcome = await this.exchange(attempt, turn)
       this.attempt = undefined
+      if (outcome && !(outcome instanceof Failure)) {
+        route.observe(turn, floor, this.calls[0], outcome)
+      }
+      if (!attempt.poll) route.count(-1)
       if (outcome === undefined) return
       let failure: Failure | undefined
       try {
@@ -146,6 +152,7 @@ export class Flight {
           route.failures.set(url, failure)
           if (isGeneralDelay(last)) route.noteDelay(this.calls[0], last)
           if (last.data.code !== 'overloaded') route.moveOn(attempt, turn)
+          else route.overloaded()
         }
         for (const { last, done } of this.calls) {
           if (!done) waitMs = Math.max(waitMs, last?.data.retry_after_ms ?? 0, BACKOFF_MS)

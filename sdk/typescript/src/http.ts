@@ -3,8 +3,11 @@ import * as http from 'node:http'
 import * as https from 'node:https'
 import { VERSION } from './generated/tables.js'
 import type { Settings } from './options.js'
+import type { Dial } from './survey.js'
 import { Failure, IDLE_MS, REPLY_BYTES_MAX, readResponse, requestHeaders } from './transport.js'
 import type { Transport } from './transport.js'
+
+const EMULATED = 'Deno' in globalThis || 'Bun' in globalThis
 
 /** The connections of one generation. They close when the last user has released them. */
 class Pool {
@@ -43,7 +46,7 @@ export function httpTransport({ key, ca }: Settings): Transport {
           { method: 'POST', headers, agent: tls ? pool.secure : pool.plain, ca })
         attempt.abandon = () => request.destroy()
         request.on('error', reject)
-        if ('Deno' in globalThis || 'Bun' in globalThis) {
+        if (EMULATED) {
           attempt.sent = true // their node:http does not report reliably when it has connected
         } else {
           request.on('socket', (socket) => {
@@ -73,4 +76,29 @@ export function httpTransport({ key, ca }: Settings): Transport {
       current.release()
     },
   }
+}
+
+/** A measurement has its own connection, so it never takes one that a call could have used. */
+export const dialHttp: Dial = ({ ca }, url, end, idle) => {
+  const pool = new Pool(0, ca)
+  const tls = url.startsWith('https')
+  let request: http.ClientRequest | undefined
+  end.addEventListener('abort', () => {
+    request?.destroy()
+    pool.release()
+  })
+  idle.addEventListener('abort', () => { // unref has no effect on these
+    if (request?.socket?.connecting || EMULATED) request?.destroy()
+  })
+  return () => new Promise((resolve, reject) => {
+    end.throwIfAborted()
+    request = (tls ? https : http).get(url, { agent: tls ? pool.secure : pool.plain, ca })
+    request.on('error', reject).on('socket', (socket) => EMULATED || socket.unref())
+    request.on('response', (response) => {
+      const { statusCode, headers } = response
+      response.on('error', reject).resume().on('end', () => {
+        resolve([statusCode, headers['payledger-role'], headers['payledger-node']])
+      })
+    })
+  })
 }

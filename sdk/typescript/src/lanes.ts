@@ -19,8 +19,21 @@ export class Lane {
   constructor(protected readonly route: Route, private free: number) {}
 
   add(call: Call): void {
+    if (this.route.holds(this, call, false)) return
     this.queue.add(call)
     this.schedule()
+  }
+
+  /** Starts flights for the queue. With `extra`, the first one needs no slot. */
+  dispatch(extra: boolean): void {
+    if (extra) void this.take()?.run().finally(() => this.schedule())
+    for (let flight; this.free > 0 && (flight = this.take());) {
+      this.free-- // a flight keeps its slot through its retries
+      void flight.run().finally(() => {
+        this.free++
+        this.schedule()
+      })
+    }
   }
 
   protected take(): Flight | undefined {
@@ -37,13 +50,8 @@ export class Lane {
     // Not queueMicrotask, which the fake timers of test frameworks replace.
     void Promise.resolve().then(() => {
       this.scheduled = false
-      for (let flight; this.free > 0 && (flight = this.take());) {
-        this.free-- // a flight keeps its slot through its retries
-        void flight.run().finally(() => {
-          this.free++
-          this.schedule()
-        })
-      }
+      const [first] = this.queue
+      if (!first || !this.route.holds(this, first, true)) this.dispatch(false)
     })
   }
 }

@@ -4,13 +4,15 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { BaseClient } from './client.js'
-import { httpTransport } from './http.js'
+import { dialHttp, httpTransport } from './http.js'
 import { timeOrdered } from './ids.js'
 import { generateKey } from './keys.js'
 import type { NewKey } from './keys.js'
 import type { ClientOptions, Settings } from './options.js'
 import { SUBPROTOCOL, socketTransport, standardSocketTransport } from './socket.js'
 import type { Socket } from './socket.js'
+import { dialFetch } from './survey.js'
+import type { Dial } from './survey.js'
 import { REPLY_BYTES_MAX, fetchTransport } from './transport.js'
 import type { Transport } from './transport.js'
 
@@ -19,6 +21,9 @@ export * from './shared.js'
 function http(settings: Settings): Transport {
   return settings.fetch ? fetchTransport(settings) : httpTransport(settings)
 }
+
+const dial: Dial = (settings, ...rest) =>
+  (settings.fetch && !settings.ca ? dialFetch : dialHttp)(settings, ...rest)
 
 type SocketClass = new (url: string, protocol: string, options: object) => Socket
 
@@ -48,7 +53,7 @@ function socket({ key, ca }: Settings): Transport {
 /** A client of one cluster. It connects on first use. Create one and share it. */
 export class Client extends BaseClient {
   constructor(options: ClientOptions = {}) {
-    super(options, { http, socket, readFile: (path) => readFileSync(path, 'utf8') })
+    super(options, { http, socket, dial, readFile: (path) => readFileSync(path, 'utf8') })
     try {
       if (options.ca !== undefined) new X509Certificate(options.ca)
     } catch (cause) {

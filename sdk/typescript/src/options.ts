@@ -13,6 +13,8 @@ export interface ClientOptions {
   timeoutMs?: number | undefined
   /** Whether concurrent payments travel in one request. Default: true. */
   coalesce?: boolean | undefined
+  /** Start at the first node, fail over in the given order, and measure nothing. */
+  inOrder?: boolean | undefined
   /** Sends the HTTP requests, in place of the platform's default. */
   fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined
   /** Called before each retry. Exceptions that it throws are ignored. */
@@ -44,7 +46,7 @@ export interface Settings extends ClientOptions {
 
 const TIMEOUT_MS_DEFAULT = 15_000
 const CLIENT_OPTIONS = { nodes: '', key: 'string', ca: 'string', timeoutMs: 'number',
-  coalesce: 'boolean', fetch: 'function', onRetry: 'function' }
+  coalesce: 'boolean', fetch: 'function', onRetry: 'function', inOrder: 'boolean' }
 const CALL_OPTIONS = { timeoutMs: 'number', signal: 'object' }
 
 function check(options: unknown, types: Record<string, string>): void {

@@ -2,6 +2,7 @@
 import type { ErrorData } from './generated/types.js'
 import { isObject } from './json.js'
 import type { ReadFile, Settings } from './options.js'
+import type { Dial } from './survey.js'
 
 export const ACCESS_CLASS = -32013 // the JSON-RPC code of errors about keys and permissions
 export const IDLE_MS = 30_000
@@ -38,6 +39,8 @@ export interface Transport {
 /** The transports of a JavaScript runtime. */
 export interface Platform {
   readFile?: ReadFile
+  /** Missing in browsers, where a page cannot read the /readyz of another origin. */
+  dial?: Dial
   http(settings: Settings): Transport
   socket(settings: Settings): Transport
 }

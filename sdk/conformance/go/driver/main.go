@@ -31,6 +31,8 @@ type command struct {
 	Number, Width, Take    int
 	Factor                 int64
 	Op, Client, Code, Name string
+	Now                    float64
+	Trips                  []float64
 	Pages                  bool
 	Call                   call
 	Calls                  []call
@@ -41,6 +43,7 @@ type command struct {
 		Key, CA  string
 		Timeout  float64
 		Coalesce *bool
+		InOrder  bool `json:"in_order"`
 	}
 }
 
@@ -238,6 +241,7 @@ func begin(c command) func() (any, error) {
 		count, o := new(atomic.Int64), c.Options
 		config := payledger.Config{Nodes: o.Nodes, Key: o.Key, Timeout: seconds(o.Timeout),
 			DisableCoalescing: o.Coalesce != nil && !*o.Coalesce,
+			InOrder:           o.InOrder,
 			OnWarning:         warn,
 			OnRetry:           func(payledger.Retry) { count.Add(1) }}
 		if o.CA != "" {
@@ -262,6 +266,10 @@ func begin(c command) func() (any, error) {
 		return func() (any, error) { return nil, client.Close() }
 	case "stretch":
 		payledger.AttemptFactor.Store(c.Factor)
+	case "pretend":
+		client.Pretend(c.Now, c.Trips)
+	case "measuring":
+		value = client.Measuring()
 	case "retries":
 		value = retries[c.Client].Load()
 	case "warnings":

@@ -28,6 +28,7 @@ public final class ClientBuilder {
   private String ca;
   private Duration timeout = Duration.ofSeconds(15);
   private boolean coalesce = true;
+  private boolean inOrder;
   private Consumer<Client.Retry> onRetry = retry -> {};
 
   ClientBuilder() {}
@@ -62,6 +63,12 @@ public final class ClientBuilder {
     return this;
   }
 
+  /** Whether to start at the first node, fail over in the given order, and measure nothing. */
+  public ClientBuilder inOrder(boolean inOrder) {
+    this.inOrder = inOrder;
+    return this;
+  }
+
   /** Called before each retry, on one of the library's threads. It should not block. */
   public ClientBuilder onRetry(Consumer<Client.Retry> listener) {
     onRetry = listener;
@@ -88,7 +95,7 @@ public final class ClientBuilder {
         .map(node -> url(node, tls)).distinct().toList();
     check(!urls.isEmpty(), "no nodes: call nodes() or set PAYLEDGER_NODES");
     Transport transport = new Transport(key, tls ? trust(pem) : null);
-    return new Client(new Engine(urls, transport, coalesce, onRetry), timeout);
+    return new Client(new Engine(urls, transport, coalesce, inOrder, onRetry), timeout);
   }
 
   static void check(boolean condition, String problem, Object... values) {

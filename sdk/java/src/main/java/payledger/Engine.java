@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import payledger.model.RpcError;
@@ -25,6 +24,7 @@ final class Engine {
 
   final List<URI> nodes;
   final Transport transport;
+  final Steering steering;
   final Consumer<Client.Retry> onRetry;
   final Set<URI> answered = new HashSet<>();
   final Map<URI, Transport.Failure> failures = new HashMap<>();
@@ -35,15 +35,16 @@ final class Engine {
   private final Lane plain = new Lane(this, REQUESTS_MAX, false);
   private final Lane polls = new Lane(this, Integer.MAX_VALUE, false);
   private final Lane payments;
-  long turn = ThreadLocalRandom.current().nextInt(1 << 16); // counts failovers; selects the node
   long requests;
   volatile boolean closed;
 
-  Engine(List<URI> nodes, Transport transport, boolean coalesce, Consumer<Client.Retry> onRetry) {
+  Engine(List<URI> nodes, Transport transport, boolean coalesce, boolean inOrder,
+      Consumer<Client.Retry> onRetry) {
     this.nodes = nodes;
     this.transport = transport;
     this.onRetry = onRetry;
     payments = coalesce ? new Lane(this, PAYMENT_REQUESTS_MAX, true) : plain;
+    steering = new Steering(this, inOrder);
   }
 
   synchronized Call start(Call call) {
@@ -64,8 +65,14 @@ final class Engine {
       }
     };
     lane.queue.add(call);
-    lane.dispatch();
+    if (!steering.holds(call)) {
+      lane.dispatch();
+    }
     return call;
+  }
+
+  void dispatchAll() {
+    List.of(plain, payments, polls).forEach(Lane::dispatch);
   }
 
   void resume(Call call) {
@@ -109,8 +116,8 @@ final class Engine {
   /** Notes a failure and moves the client on. Attempts that fail together move it once. */
   void blame(Transport.Attempt attempt, Transport.Failure failure) {
     failures.put(attempt.node, failure);
-    if (turn == attempt.turn) {
-      turn++;
+    if (steering.turn == attempt.turn) {
+      steering.failOver();
     }
     transport.renew(attempt); // behind a load balancer, only a new connection reaches another node
   }
@@ -125,6 +132,7 @@ final class Engine {
     List<Call> open;
     synchronized (this) {
       closed = true;
+      steering.close();
       open = List.copyOf(running);
     }
     open.stream().filter(call -> call.follows)

@@ -121,9 +121,11 @@ final class Flight {
       if (!prune()) {
         return null;
       }
-      URI node = engine.nodes.get((int) (engine.turn % engine.nodes.size()));
-      attempt = current = new Attempt(++engine.requests, engine.turn, node);
-      current.body = body(current.id);
+      URI node = engine.nodes.get(engine.steering.here());
+      attempt = current = new Attempt(++engine.requests, engine.steering.turn, node);
+      current.floor = engine.steering.floorOf(calls.get(0));
+      current.body = body(current.id, current.floor);
+      engine.steering.count(calls.get(0).poll ? 0 : 1);
       limitMs = Math.max(attemptMs, calls.get(0).poll ? POLL_MS : 0);
     }
     releaseAll(); // the calls that prune() has expired
@@ -139,6 +141,8 @@ final class Flight {
     synchronized (engine) {
       attempt = null;
       Thread.interrupted(); // the timer may have fired just after the reply
+      engine.steering.observe(current, calls.get(0));
+      engine.steering.count(calls.get(0).poll ? 0 : -1);
       return calls.stream().allMatch(Call::ended) ? null : conclude(current, failure);
     }
   }
@@ -213,6 +217,8 @@ final class Flight {
     }
     if (!code.equals(ErrorCode.OVERLOADED)) {
       engine.blame(current, failure);
+    } else {
+      engine.steering.overloaded();
     }
     return failure;
   }
@@ -230,7 +236,7 @@ final class Flight {
     return !calls.isEmpty();
   }
 
-  private byte[] body(long id) {
+  private byte[] body(long id, long floor) {
     boolean batch = calls.size() > 1;
     ByteArrayOutputStream body = new ByteArrayOutputStream();
     body.writeBytes(("{\"jsonrpc\":\"2.0\",\"id\":" + id + ",\"method\":").getBytes(UTF_8));
@@ -241,7 +247,7 @@ final class Flight {
       if (call != calls.get(0)) {
         body.write(',');
       }
-      body.writeBytes(call.params);
+      body.writeBytes(floor > 0 ? Steering.withFloor(call.params, floor) : call.params);
     }
     body.writeBytes((batch ? "]}}" : "}").getBytes(UTF_8));
     return body.toByteArray();

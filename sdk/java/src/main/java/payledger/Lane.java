@@ -39,6 +39,9 @@ final class Lane {
     if (starting || free == 0 || queue.isEmpty() && halves.isEmpty()) {
       return;
     }
+    if (!queue.isEmpty() && engine.steering.holds(queue.iterator().next())) {
+      return;
+    }
     if (waking.get() > 0) {
       if (wakingTimer == null) {
         wakingTimer = Threads.after(Threads.STALL_MS, this::forgetWaking);

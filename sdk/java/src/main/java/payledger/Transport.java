@@ -24,7 +24,7 @@ final class Transport {
   private static final long GENERATION_MS_MIN = 250; // so that many errors cause few handshakes
 
   private final String key;
-  private final SSLContext tls;
+  final SSLContext tls;
   private Connections current; // null until the next request
   private Future<?> idleTimer;
   private long usedAtMs;
@@ -45,6 +45,7 @@ final class Transport {
     final long id;
     final long turn;
     final URI node;
+    long floor; // the seq that this read must include after a move
     byte[] body;
     JsonNode reply;
 

@@ -1,0 +1,104 @@
+"""Measures all nodes in daemon threads. Both clients use it, so a busy event loop adds no time."""
+from __future__ import annotations
+
+import atexit
+import contextlib
+import http.client
+import math
+import os
+import re
+import socket
+import threading
+import time
+import weakref
+from dataclasses import dataclass, field
+
+from ._http import Connection
+from ._settings import Settings
+
+SAMPLES = 5  # on one connection; the fastest counts
+SURVEY_SECONDS = 1.5
+PAGE_BYTES_MAX = 4096
+
+
+@dataclass
+class Reading:
+    """What one address has answered."""
+    trip: float = math.inf  # in seconds; infinite unless the node is ready
+    leads: bool = False
+    opaque: bool = False  # it does not say which node it is
+    names: set[str] = field(default_factory=set)
+
+
+class Survey:
+    def __init__(self, settings: Settings) -> None:
+        self.settings = settings
+        self.deadline = time.monotonic() + SURVEY_SECONDS
+        self.stopped = False
+        self.readings = [Reading() for _ in settings.nodes]
+        self.sockets: dict[threading.Thread, socket.socket] = {}
+        self.threads = [threading.Thread(target=self._run, args=pair, name="payledger-survey",
+                                         daemon=True)
+                        for pair in zip(settings.nodes, self.readings)]
+        _surveys[id(self)] = self
+        try:
+            for thread in self.threads:
+                thread.start()
+        except RuntimeError:  # no thread can start
+            self.stop()
+
+    def done(self) -> bool:
+        return self.stopped or not any(thread.is_alive() for thread in self.threads)
+
+    def stop(self) -> None:
+        """Ends the threads that have connected. The others will send nothing."""
+        if self.done():
+            return
+        self.stopped = True
+        for thread, sock in self.sockets.copy().items():
+            with contextlib.suppress(OSError):
+                sock.shutdown(socket.SHUT_RDWR)
+            thread.join(SURVEY_SECONDS)
+
+    def _run(self, url: str, reading: Reading) -> None:
+        def connected(sock: socket.socket) -> None:
+            self.sockets[threading.current_thread()] = cleanup.enter_context(sock.dup())
+            if self.stopped:
+                sock.close()
+                raise ConnectionAbortedError
+
+        with contextlib.suppress(Exception), contextlib.ExitStack() as cleanup:
+            connection = Connection(re.sub("^ws", "http", url), self.settings, self.deadline,
+                                    connected)
+            cleanup.enter_context(connection.sock)
+            self.probe(connection, reading)
+
+    def probe(self, connection: Connection, reading: Reading) -> None:
+        path, host = connection.path.removesuffix("v1") + "readyz", connection.headers["Host"]
+        for _ in range(SAMPLES):
+            begin = time.perf_counter()
+            connection.sendall(f"GET {path} HTTP/1.1\r\nHost: {host}\r\n\r\n".encode())
+            with http.client.HTTPResponse(connection) as response:  # type: ignore[arg-type]
+                response.begin()
+                trip, role = time.perf_counter() - begin, response.getheader("Payledger-Role")
+                if response.status != 200 or not role:
+                    reading.trip, reading.opaque = math.inf, response.status != 503
+                    return
+                reading.trip, reading.leads = min(reading.trip, trip), role == "leader"
+                reading.names.add(response.getheader("Payledger-Node", ""))
+                response.read(PAGE_BYTES_MAX)
+
+
+_surveys: weakref.WeakValueDictionary[int, Survey] = weakref.WeakValueDictionary()
+
+
+@atexit.register
+def _stop_all() -> None:
+    """No thread may be inside OpenSSL while the process exits or forks."""
+    for reference in _surveys.valuerefs():
+        if survey := reference():
+            survey.stop()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=_stop_all)
