@@ -169,6 +169,10 @@ enum status MUST_CHECK keys_runs(struct store_txn *txn, enum table table, struct
  * strictly after it. STATUS_NOT_FOUND. */
 enum status MUST_CHECK keys_block(struct store_txn *txn, enum table blocks, uint64_t run,
                                   struct text key, bool after, struct store_row *block);
+/* Checks, from the upper end, that a large run or the old tree has no row after `id` and below the
+ * key_prefix `high`. */
+enum status MUST_CHECK keys_gap_confirm(struct store_txn *txn, enum table part, uint64_t run,
+                                        struct text id, uint64_t high);
 /* STATUS_NOT_FOUND if the table is empty. */
 enum status MUST_CHECK keys_block_last(struct store_txn *txn, enum table blocks,
                                        struct store_row *block);

@@ -45,7 +45,10 @@ static enum status source_next(struct store_txn *txn, enum table table, struct s
     return store_found_damage(txn, source->table, key, "a block is out of order");
 }
 
-/* Each seek checks the rows on both sides, as the look-up of any key between them would. */
+/*
+ * Each seek checks the rows on both sides, as the look-up of any key between them would. A
+ * misplaced page can still make it skip intact rows, so a second seek starts at the other end.
+ */
 enum status keys_settled_gap(struct store_txn *txn, const struct runs *runs, struct text id,
                              struct key_reach *reach)
 {
@@ -53,12 +56,16 @@ enum status keys_settled_gap(struct store_txn *txn, const struct runs *runs, str
     for (uint64_t run = runs->first; run < runs->next + (MUTANT("gap-skips-old") ? 0 : 1); run++) {
         struct source source = {.table = run < runs->next ? TABLE_ID_RUNS : TABLE_OLD_IDS,
                                 .run = run};
-        const enum status status = source_next(txn, TABLE_PAYMENT_IDS, &source, id);
+        enum status status = source_next(txn, TABLE_PAYMENT_IDS, &source, id);
         if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
             return status;
         }
         if (status == STATUS_OK && key_prefix(source.row.key) < high) {
             high = key_prefix(source.row.key);
+        }
+        status = keys_gap_confirm(txn, source.table, run, id, high);
+        if (status != STATUS_OK) {
+            return status;
         }
     }
     reach->gap_low = key_prefix(id);

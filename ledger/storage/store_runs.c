@@ -168,6 +168,25 @@ enum status keys_block(struct store_txn *txn, enum table blocks, uint64_t run, s
     return status == STATUS_OK && key_prefix(block->key) != run ? STATUS_NOT_FOUND : status;
 }
 
+enum status keys_gap_confirm(struct store_txn *txn, enum table part, uint64_t run, struct text id,
+                             uint64_t high)
+{
+    char rooms[2][STORE_KEY_BYTES_MAX];
+    struct uuid bound = {0};
+    struct store_row row;
+    put_u64(bound.bytes, htobe64(high));
+    struct text end = {(const char *)bound.bytes, sizeof(bound)};
+    if (part != TABLE_OLD_IDS) {
+        id = block_key(rooms[0], run, id);
+        end = block_key(rooms[1], run, end);
+    }
+    const enum status status = store_previous(txn, part, end, &row);
+    if (status == STATUS_OK && key_compare(part, row.key, id) > 0) {
+        return store_found_damage(txn, part, row.key, "a seek has skipped the row");
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
 enum status keys_block_put(struct store_txn *txn, enum table blocks, uint64_t run, struct text last,
                            struct text block, unsigned flags)
 {

@@ -5,6 +5,7 @@
 
 #include <endian.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { KEYS = 3000, READERS = 3 };
 
@@ -463,6 +464,52 @@ static void a_missing_block_of_ordered_ids_is_noticed(void **state)
     }
 }
 
+/* Writes the table's fifth leaf over its second one, and gives the last id of the first. */
+static void leaf_misplace(struct store_rig *rig, enum table part, struct row_key *id)
+{
+    const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
+    const uint8_t *leaves[5] = {0};
+    struct store_row row = {0};
+    for (size_t count = 0; count < ARRAY_COUNT(leaves);) {
+        check_ok(store_next(writer(rig), part, row.key, &row));
+        const uint8_t *page = (const uint8_t *)row.key.data - (uintptr_t)row.key.data % page_bytes;
+        if (count == 0 || page != leaves[count - 1]) {
+            leaves[count++] = page;
+        }
+        if (count == 1 && row.key.size >= sizeof(struct uuid)) {
+            const char *end = row.key.data + row.key.size;
+            row_key_set(id, (struct text){end - sizeof(struct uuid), sizeof(struct uuid)});
+        }
+    }
+    int file = -1;
+    assert_int_equal(mdb_env_get_fd(rig->store->env, &file), MDB_SUCCESS);
+    const off_t offset = (off_t)(get_u64(leaves[1]) * page_bytes); /* it begins with its number */
+    assert_int_equal(pwrite(file, leaves[4], page_bytes, offset), page_bytes);
+}
+
+static void check_misplaced_leaf(struct store_rig *rig, enum table part, struct runs runs)
+{
+    static uint64_t model[KEYS];
+    struct row_key id = {0};
+    struct key_reach reach = {0};
+    keys_make(TABLE_PAYMENT_IDS);
+    sizes_set(rig, part == TABLE_OLD_IDS ? 10 : KEYS / 2, 2);
+    fill(rig, model, 0, KEYS);
+    leaf_misplace(rig, part, &id);
+    check_status(keys_settled_gap(writer(rig), &runs, row_key_text(&id), &reach), STATUS_CORRUPT);
+    assert_int_equal(reach.gap_high, 0);
+}
+
+static void a_misplaced_leaf_of_the_old_tree_widens_no_gap(void **state)
+{
+    check_misplaced_leaf(*state, TABLE_OLD_IDS, (struct runs){0});
+}
+
+static void a_misplaced_leaf_of_a_run_widens_no_gap(void **state)
+{
+    check_misplaced_leaf(*state, TABLE_ID_RUNS, (struct runs){.next = 1});
+}
+
 #define STORE_TEST(test)                                                                           \
     cmocka_unit_test_setup_teardown(test, store_rig_set_up, store_rig_tear_down)
 
@@ -474,6 +521,8 @@ int main(void)
         STORE_TEST(an_old_reader_outlives_the_filters_of_its_runs),
         STORE_TEST(ids_in_time_order_make_only_one_small_run),
         STORE_TEST(no_gap_hides_an_id),
+        STORE_TEST(a_misplaced_leaf_of_the_old_tree_widens_no_gap),
+        STORE_TEST(a_misplaced_leaf_of_a_run_widens_no_gap),
         STORE_TEST(a_commit_may_come_between_a_look_up_and_its_put),
         cmocka_unit_test(a_filter_has_few_false_positives),
         cmocka_unit_test(loaded_filters_equal_those_that_were_added_one_by_one),
