@@ -10,7 +10,7 @@
 
 enum { READ_BYTES_PER_US = 20, CROWDED_RESTS = 5, NICE_LOWEST = 19 };
 enum { WRITTEN_WAIT_MS = 10 * COMMIT_PERIOD_MS_MAX, WRITTEN_POLL_MS = 25 };
-enum { TIME_WAIT_MS = 3 * COMMIT_PERIOD_MS_MAX, TIME_OLD_S = 30 };
+enum { TIME_WAIT_MS = 3 * COMMIT_PERIOD_MS_MAX, TIME_OLD_S = 3 };
 
 bool live_ledger_init(struct live_ledger *live, const struct config *config)
 {
@@ -70,10 +70,15 @@ enum exit_status live_ledger_await_time(struct live_ledger *live)
     const uint64_t end_ms = clock_monotonic_ms(clock_system()) + TIME_WAIT_MS;
     const int64_t old_ns = clock_wall_ns(clock_system()) - TIME_OLD_S * INT64_C(1000000000);
     enum exit_status status = EXIT_DONE;
-    while (status == EXIT_DONE && live->position.time_ns < old_ns &&
+    while (status == EXIT_DONE && live->is_complete && live->position.time_ns < old_ns &&
            clock_monotonic_ms(clock_system()) < end_ms) {
         (void)usleep(WRITTEN_POLL_MS * 1000);
         status = live_ledger_open(live);
+        if (live->position.seq < live->barrier_seq) {
+            live->is_complete = false;
+            (void)snprintf(live->reason, sizeof(live->reason),
+                           "the node has just replaced its ledger. Back up again");
+        }
     }
     return status;
 }

@@ -264,6 +264,19 @@ async def a_run_whose_clock_is_ahead_records_the_ledgers_time(run):
     await shown(cluster, 1, "its age", lambda status: status["backup"]["age_seconds"] >= 2)
 
 
+@case(60)
+async def a_run_beside_an_idle_ledger_records_its_own_time(run):
+    cluster, backup, _ = await backed_up(run)
+    await shown(cluster, 1, "an idle time",
+                lambda status: status.get("backup", {}).get("age_seconds", 0) >= 6)
+    begun_s = int(time.time())
+    backup.add(1)
+
+    async def recorded():
+        return (await cluster.metrics(1))["payledger_backup_timestamp_seconds"] >= begun_s
+    await wait_until("the time of the run", 10, recorded)
+
+
 @case(30)
 async def an_unknown_zone_names_both_packages(run):
     done = pay_tool(await run.common(), "period", "zone", "US/Nowhere", status=2)

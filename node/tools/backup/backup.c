@@ -272,6 +272,9 @@ enum exit_status backup_run(const struct config *config, const char *to, bool me
         is_running = backup_ledger_in_use(backup.source.path);
         status =
             is_running ? live_ledger_open_complete(&backup.source) : stopped_source_open(&backup);
+        if (status == EXIT_DONE && is_running) {
+            status = live_ledger_await_time(&backup.source);
+        }
     } else if (status == EXIT_DISK || status == EXIT_DATA) {
         backup_watch_unusable(config->data, to);
     }
@@ -286,8 +289,7 @@ enum exit_status backup_run(const struct config *config, const char *to, bool me
     }
     /* On a full disk, deleting covered files makes room for the next run. */
     if (merges && (status == EXIT_DONE || (status == EXIT_DISK && before > 0)) &&
-        backup_is_confirmed(&backup.source) &&
-        (!is_running || live_ledger_await_time(&backup.source) == EXIT_DONE)) {
+        backup_is_confirmed(&backup.source)) {
         files_merge(&backup);
     }
     ledger_close(backup.source.ledger);
