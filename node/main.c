@@ -54,9 +54,10 @@ static const char *const USAGE =
     "      add the node's new records to a backup; run it on the node's machine.\n"
     "      --merge also merges the small files of past days, and deletes them a day later\n"
     "  payledgerd check --config FILE --node N [--full]\n"
-    "  payledgerd check --from DIR [--full]\n"
+    "  payledgerd check --from DIR [--full] [--record-failure-only]\n"
     "      verify a stopped node's ledger, or a backup, without changing its data;\n"
-    "      --full also rebuilds the ledger from its journal and compares the two\n"
+    "      --full also rebuilds the ledger from its journal and compares the two;\n"
+    "      with --record-failure-only, a pass does not count as the backup's last check\n"
     "\n"
     "upgrade and compact (see docs/operations/upgrade.md):\n"
     "  payledgerd rebuild --config FILE --node N [--fresh]\n"
@@ -141,7 +142,8 @@ static enum exit_status check(struct invocation *invocation)
     const struct config *config = &invocation->config;
     const bool full = args_has(&invocation->args, "--full");
     if (args_has(&invocation->args, "--from")) {
-        return restore_check(args_last(&invocation->args, "--from"), full);
+        return restore_check(args_last(&invocation->args, "--from"), full,
+                             !args_has(&invocation->args, "--record-failure-only"));
     }
     char text[DATADIR_ERROR_BYTES];
     struct position position;
@@ -293,7 +295,8 @@ static const struct verb {
     {"check",
      check,
      true,
-     OPTIONS(NODE_OPTIONS, OPTION("--full", NULL), OPTION("--from", "DIR")),
+     OPTIONS(NODE_OPTIONS, OPTION("--full", NULL), OPTION("--from", "DIR"),
+             OPTION("--record-failure-only", NULL)),
      {NULL}},
     {"backup",
      backup,
@@ -370,6 +373,9 @@ static const char *combination_fault(const struct verb *verb, const struct invoc
     const bool has_node = args_has(args, "--node");
     if (verb->run == check && args_has(args, "--from")) {
         return has_config || has_node ? "--from cannot be used with --config or --node" : NULL;
+    }
+    if (args_has(args, "--record-failure-only")) {
+        return "--record-failure-only needs --from";
     }
     if (args_has(args, "--accept-loss") &&
         (invocation->until.seq != SEQ_MAX || invocation->until.time_ns != INT64_MAX)) {

@@ -11,7 +11,7 @@ from book import Book
 from cluster import patient, wait_until
 from command_line import pay_tool
 from harness import TREE, Skip, case, require_program
-from health import shown
+from health import problems, shown
 
 
 class Job:
@@ -93,7 +93,9 @@ async def the_copy_follows_a_restore(run):
     assert "off-site copy: NONE" in pay_tool(cluster, "status").stdout
     job.call()
     await job.shows(seq)
-    assert (await cluster.metrics(1))["payledger_off_site_timestamp_seconds"] > 0
+    metrics = await cluster.metrics(1)
+    assert metrics["payledger_off_site_timestamp_seconds"] > 0
+    assert metrics["payledger_backup_check_timestamp_seconds"] == 0, "the nightly check never ran"
 
     await cluster.terminate(1)
     assert "is not running" in job.call(status=75)
@@ -131,6 +133,7 @@ async def a_snapshot_that_differs_from_the_checked_backup_is_removed(run):
     whole = first.read_bytes()
     assert "changed after" in job.disturbed(f'echo x 1<>{first}; "$@"', 65)
     assert "the check of" in job.call(status=65)
+    await shown(job.cluster, 1, "the failure", lambda now: problems(now, "backup_check_failed"))
     first.write_bytes(whole)
     assert "lacks seq" in job.disturbed(f'"$@" --exclude {middle}; exit 3', 65)
     assert "saved no snapshot" in job.disturbed("exit 0", 74)

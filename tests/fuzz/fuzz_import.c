@@ -41,7 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const enum exit_status status =
         import_run(history, backup, separator != NULL ? balances : NULL, NULL);
     if (status == EXIT_DONE) {
-        const enum exit_status checked = restore_check(backup, true);
+        const enum exit_status checked = restore_check(backup, true, true);
         assert(checked == EXIT_DONE);
     } else {
         assert(status == EXIT_DATA && access(backup, F_OK) != 0);

@@ -27,7 +27,8 @@ enum exit_status restore_run(const struct config *config, const char *from,
 /* The same from the data directory of a stopped node, where the majority is lost for good. */
 enum exit_status restore_survivor(const struct config *config, const char *from);
 
-/* Is a backup whole? full: also makes the ledger from it, within the directory, and removes it. */
-enum exit_status restore_check(const char *from, bool full);
+/* Is a backup whole? full: also makes the ledger from it, within the directory, and removes it.
+ * A failure is always recorded for status, and a success only with records_pass. */
+enum exit_status restore_check(const char *from, bool full, bool records_pass);
 
 #endif

@@ -487,13 +487,13 @@ static enum exit_status files_check(const char *from, bool *full, bool *has_run,
     return restore_end(&restore, error);
 }
 
-enum exit_status restore_check(const char *from, bool full)
+enum exit_status restore_check(const char *from, bool full, bool records_pass)
 {
     backup_watch_check_begin(from);
     bool has_run = true;
     bool lacks_space = false;
     const enum exit_status status = files_check(from, &full, &has_run, &lacks_space);
-    if (has_run) {
+    if (has_run && (records_pass || status != EXIT_DONE)) {
         backup_watch_checked(from, status, full, lacks_space);
     }
     return status;
