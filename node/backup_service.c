@@ -115,10 +115,15 @@ static void record_publish(struct node *node)
     const char *vanished = NULL;
     uint64_t vanished_count = 0;
     uint64_t apart_s = 0;
+    uint64_t warning_s = 0;
     for (uint32_t i = 0; i < record->count; i++) {
         const struct backup_place *place = &record->places[i];
         if (now_s < place->lost_until_s && vanished_count++ == 0) {
             vanished = place->path;
+        }
+        if (place->merge_warning_s > warning_s &&
+            place->merge_warning_s <= now_s + BACKUP_CLOCK_SLACK_S) {
+            warning_s = place->merge_warning_s;
         }
         /* A backup that has left its volume, or has a wrong time, must not silence the alert. */
         if (place->lost_until_s == UINT64_MAX || place->complete_s > now_s + BACKUP_CLOCK_SLACK_S) {
@@ -134,6 +139,7 @@ static void record_publish(struct node *node)
     metric_set(&node->metrics, METRIC_BACKUPS_VANISHED, vanished_count);
     check_publish(node, newest, now_s);
     metric_set(&node->metrics, METRIC_BACKUP_APART_TIME, apart_s);
+    metric_set(&node->metrics, METRIC_BACKUP_MERGE_WARNING_TIME, warning_s);
     metric_set(&node->metrics, METRIC_BACKUP_SEQ, newest != NULL ? newest->complete_seq : 0);
     metric_set(&node->metrics, METRIC_BACKUP_TIME, newest != NULL ? newest->complete_s : 0);
     const struct off_site *off_site = &node->backup_service->off_site;

@@ -168,7 +168,9 @@
            "1 if this node's machine is configured to copy its backup off site")                   \
     METRIC(OFF_SITE_TIME, "payledger_off_site_timestamp_seconds", GAUGE,                           \
            "When the newest backup run that was copied off site began; 0 if none is recorded")     \
-    METRIC(OFF_SITE_SEQ, "payledger_off_site_seq", GAUGE, "The seq that this copy reaches")
+    METRIC(OFF_SITE_SEQ, "payledger_off_site_seq", GAUGE, "The seq that this copy reaches")        \
+    METRIC(BACKUP_MERGE_WARNING_TIME, "payledger_backup_merge_warning_timestamp_seconds", GAUGE,   \
+           "When the last backup run with a merge warning began; 0 if none is recorded")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

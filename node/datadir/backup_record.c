@@ -18,7 +18,7 @@
 static const struct note_kind note_backups = {.name = "backups", .magic = "paylBKUP", .version = 1};
 
 enum {
-    PLACES_BYTES_MAX = NOTE_BYTES_MAX - 384, /* the rest is for the head, trailer and checksum */
+    PLACES_BYTES_MAX = NOTE_BYTES_MAX - 512, /* the rest is for the head, trailer and checksum */
     TRAILER_MARK = PATH_BYTES_MAX            /* no path is so long */
 };
 enum { CHECK_LACKS_SPACE = 2 }; /* in place of is_full */
@@ -77,6 +77,9 @@ void backup_record_read(int dir_fd, struct backup_record *record)
         record->places[i].is_apart = !has_trailer || read_u8(&reader) == 1;
         record->places[i].check = backup_check_read(&reader);
     }
+    for (uint32_t i = 0; i < record->count; i++) {
+        record->places[i].merge_warning_s = read_varint(&reader); /* 0 if the file ends before */
+    }
     buffer_deinit(&bytes);
 }
 
@@ -129,6 +132,9 @@ static enum status record_write(int dir_fd, const struct backup_record *record)
     for (uint32_t i = 0; i < count; i++) {
         write_u8(&bytes, record->places[i].is_apart);
         backup_check_write(&bytes, &record->places[i].check);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        write_varint(&bytes, record->places[i].merge_warning_s);
     }
     const enum status status =
         bytes.failed ? STATUS_NO_MEMORY : note_write(dir_fd, &note_backups, bytes.data, bytes.size);

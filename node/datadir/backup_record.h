@@ -36,6 +36,7 @@ struct backup_place {
     uint64_t lost_until_s;             /* until when the loss is reported; 0: there is none */
     bool is_apart;                     /* it would survive the loss of the data's disk */
     struct backup_check check;
+    uint64_t merge_warning_s; /* start of the last run whose merge printed a warning; 0: none */
 };
 
 struct backup_record {

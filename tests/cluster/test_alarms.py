@@ -80,6 +80,7 @@ def rings(run, alarm, scrapes, hold=60):
 async def the_file_is_right_and_knows_its_metrics(run):
     promtool("check", "rules", RULES)
     promtool("test", "rules", os.path.join(FOLDER, "alerts_test.yml"))
+    promtool("test", "rules", os.path.join(FOLDER, "alerts_days_test.yml"))
     with open(RULES, encoding="utf-8") as file:
         rules = file.read()
     found = await scrape(await run.common())

@@ -15,6 +15,7 @@ from cluster import patient, wait_until
 from exit_statuses import AGAIN_STATUS, DATA_STATUS, DISK_STATUS
 from fake_clock import DAY_S, clocks
 from harness import TREE, Skip, case, require_program
+from health import shown
 from preload import preloaded
 from releases import SIXTH, release_build
 from small_volume import leave, volume
@@ -159,6 +160,23 @@ async def nothing_changes_without_a_quorum(run):
     assert backup.files() == before
     await backup.next_day()
     assert "merged 3 files into 1, deleted 3" in backup.merge().stdout
+
+
+@case(120)
+async def a_merge_warning_reaches_the_metrics(run):
+    backup = Aging(run)
+    await backup.next_day()
+    await backup.fill(4)
+    await backup.next_day()
+    name = "payledger_backup_merge_warning_timestamp_seconds"
+    assert (await backup.cluster.metrics(1))[name] == 0
+    backup.files()[0].write_bytes(b"corrupt")
+    assert "not merged" in backup.merge().stderr
+    paid = await backup.pay()
+    assert not backup.merge().stderr, "the next attempt is tomorrow"
+    await shown(backup.cluster, 1, "the later run",
+                lambda status: status.get("backup", {}).get("seq") == paid["seq"])
+    assert (await backup.cluster.metrics(1))[name] > time.time()
 
 
 @case(120)

@@ -250,6 +250,9 @@ static void files_merge(struct backup *backup)
     backup_signals_defer(true);
     const struct merge_counts counts = backup_merge(&backup->files, &source);
     backup_signals_defer(false);
+    if (counts.warnings > 0) {
+        backup_watch_merge_warned(&backup->watch);
+    }
     if (counts.written > 0 || counts.deleted > 0) {
         (void)printf("merged %u files into %u, deleted %u covered files\n", counts.merged,
                      counts.written, counts.deleted);

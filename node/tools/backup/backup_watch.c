@@ -221,6 +221,12 @@ void backup_watch_end(struct backup_watch *watch, uint64_t seq, bool is_complete
     }
 }
 
+void backup_watch_merge_warned(struct backup_watch *watch)
+{
+    watch->place.merge_warning_s = watch->begun_s;
+    place_store(watch);
+}
+
 void backup_watch_checked(const char *from, enum exit_status status, bool is_full, bool lacks_space)
 {
     char data[PATH_BYTES_MAX];

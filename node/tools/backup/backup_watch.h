@@ -25,6 +25,9 @@ void backup_watch_unusable(const char *data, const char *to);
 void backup_watch_end(struct backup_watch *watch, uint64_t seq, bool is_complete,
                       int64_t ledger_ns);
 
+/* Records that this run's merge has printed a warning. */
+void backup_watch_merge_warned(struct backup_watch *watch);
+
 /* Compares the backup with the record as a run does, if its node is on this machine. Files that
  * are missing from the end leave a shorter backup, which passes its check. */
 void backup_watch_check_begin(const char *from);
