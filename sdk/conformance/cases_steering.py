@@ -201,7 +201,9 @@ async def a_move_keeps_the_order_of_calls(t):
     b.trip = 1
     await scene.step(30)
     later = [one for payment in t.payments(6) for one in (payment, READ)]
-    running += [scene.client.all([one]) for one in later]
+    for one in later:
+        running.append(scene.client.all([one]))
+        await scene.wait(0)  # payments of one turn of the event loop would share a request
     await (await t.client(c)).all([READ] * 5, 1)  # calls that were not held have arrived by now
     assert not b.requests, "a call overtook one in flight"
     a.opened.set()
@@ -213,6 +215,24 @@ async def a_move_keeps_the_order_of_calls(t):
     elif t.target.language == "java":
         assert [ids_of(one) for one in b.requests if one["params"]] == [
             [one["params"]["id"] for one in later[::2]]]
+
+
+@case(lambda target: target.scheme == "ws")
+async def no_read_overtakes_its_payment_in_a_held_burst(t):
+    for timeout in (600, 60):  # the second one is too near for the wait
+        scene, a, b, c = await Scene().start(t)
+        slow = scene.client.all([{**WRITE, "params": {"wait": True}}])
+        await a.saw(2)
+        b.trip = 1
+        await scene.step(30)
+        burst = scene.client.all([{**one, "timeout": timeout} for payment in t.payments(50)
+                                  for one in (payment, READ)])
+        await (await t.client(c)).all([READ] * 5, 1)
+        a.opened.set()
+        assert all(map(value, await slow + await burst))
+        unread = itertools.accumulate(len(ids_of(one)) if one["params"] else -1
+                                      for one in a.requests[3:] + b.requests)
+        assert min(unread) == 0, timeout
 
 
 @case(ordered)
@@ -308,3 +328,26 @@ globalThis.setTimeout = (run, ms, ...rest) => plain(run, ms === 1500 ? 600000 : 
 await new Client({{ {'fetch' * bool(t.target.options)} }}).ledger.info()
 console.log('done')
 """, exit_seconds=20, PAYLEDGER_NODES=",".join(t.url(site.port) for site in sites))
+
+
+@case(lambda target: target.sync, release=True)
+async def fork_waits_for_the_name_look_ups_of_a_measurement(t):
+    await t.script("""
+import os, socket, threading
+from payledger import Client, _survey
+_survey.FORK_SECONDS = 600
+forking, plain = threading.Event(), socket.getaddrinfo
+def look_up(*arguments, **options):
+    if threading.current_thread() is not threading.main_thread():
+        forking.wait()
+    return plain(*arguments, **options)
+socket.getaddrinfo = look_up
+counts = []
+os.register_at_fork(before=forking.set,
+                    after_in_parent=lambda: counts.append(threading.active_count()))
+client = Client()
+client.ledger.info()
+if not os.fork():
+    os._exit(0)
+assert counts == [1], counts
+""")

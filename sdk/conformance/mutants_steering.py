@@ -36,6 +36,9 @@ MUTANTS = {
          ASYNC + "not self.flying or | True or", JAVA + "flying == 0 | true"),
         ("held calls keep their order", "node-ws | steering.js | extra-- > 0 | false",
          ASYNC + "number < EXTRA_REQUESTS_MAX | False")],
+    "no_read_overtakes_its_payment_in_a_held_burst": [
+        ("a held burst is coalesced", "node-ws | steering.js | a[2] - b[2] | 0",
+         ASYNC + "one: one[2] | one: 0")],
     "a_slow_call_postpones_a_move_but_no_other_call": [
         ("a near deadline ends the wait", NODE + "2 * this.hold.ms | 0",
          ASYNC + "2 * self.hold_seconds | 0", JAVA + "2 * holdMs | 0")],

@@ -35,7 +35,8 @@ class AsyncRoute(Route):
         self.flying = 0  # attempts, except polls
         self.hold: asyncio.TimerHandle | None = None
         self.hold_seconds, self.held_at = 0.0, -math.inf
-        self.waiting: list[tuple[Lane, Call | None]] = []
+        self.waiting: list[tuple[Lane, Call | None, int]] = []
+        self.wakes = itertools.count()
 
     def aim(self, node: int) -> None:
         """Holds new calls back for a short time, so that a busy client can move too."""
@@ -58,7 +59,7 @@ class AsyncRoute(Route):
         """Whether a call waits for a move. If so, its lane is resumed afterwards."""
         if not self.hold:
             return False
-        self.waiting.append((lane, None if queued else call))
+        self.waiting.append((lane, None if queued else call, lane.wake))
         if call.deadline - time.monotonic() < 2 * self.hold_seconds:
             self._release()
         return True
@@ -67,9 +68,9 @@ class AsyncRoute(Route):
         if self.hold:
             self.hold.cancel()
             waiting, self.waiting, self.hold = self.waiting, [], None
-            waiting.sort(key=lambda one: one[1] is not None)  # queued calls are the older ones
+            waiting.sort(key=lambda one: one[2])  # as they would have been sent without the move
             for number, (lane, run) in enumerate(itertools.groupby(waiting, lambda one: one[0])):
-                lane.queue.extend(call for _, call in run if call)
+                lane.queue.extend(call for _, call, _ in run if call)
                 lane.dispatch(number < EXTRA_REQUESTS_MAX)
 
 
@@ -124,11 +125,12 @@ class Lane:
         self.tasks: set[asyncio.Task[None]] = set()
         self.extras: set[asyncio.Task[None]] = set()  # the tasks without a slot
         self.scheduled = False
+        self.wake = 0  # the number of its latest wake-up among those of all lanes
 
     def add(self, call: Call) -> None:
+        self._schedule()
         if not self.route.holds(self, call, False):
             self.queue.append(call)
-            self._schedule()
 
     def take(self) -> AsyncFlight | None:
         while self.queue:
@@ -139,7 +141,7 @@ class Lane:
 
     def _schedule(self) -> None:
         if not self.scheduled:
-            self.scheduled = True
+            self.scheduled, self.wake = True, next(self.route.wakes)
             asyncio.get_running_loop().call_soon(self._wake)
 
     def _wake(self) -> None:

@@ -18,6 +18,7 @@ from ._settings import Settings
 
 SAMPLES = 5  # on one connection; the fastest counts
 SURVEY_SECONDS = 1.5
+FORK_SECONDS = 0.1  # the longest wait for threads that have not connected
 PAGE_BYTES_MAX = 4096
 
 
@@ -93,12 +94,15 @@ _surveys: weakref.WeakValueDictionary[int, Survey] = weakref.WeakValueDictionary
 
 
 @atexit.register
-def _stop_all() -> None:
-    """No thread may be inside OpenSSL while the process exits or forks."""
+def _stop_all(seconds: float = 0) -> None:
+    """No thread may be inside OpenSSL at an exit or a fork, or hold a resolver's lock at a fork."""
+    deadline = time.monotonic() + seconds
     for reference in _surveys.valuerefs():
         if survey := reference():
             survey.stop()
+            for thread in filter(threading.Thread.is_alive, survey.threads):
+                thread.join(deadline - time.monotonic())
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=_stop_all)
+    os.register_at_fork(before=lambda: _stop_all(FORK_SECONDS))

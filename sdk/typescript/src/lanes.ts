@@ -14,14 +14,15 @@ const RATE_RETRY_MS = 100 // as in the node's own `overloaded`
 
 export class Lane {
   queue = new Set<Call>()
+  /** The number of its latest wake-up among those of all lanes. */
+  wake = 0
   private scheduled = false
 
   constructor(protected readonly route: Route, private free: number) {}
 
   add(call: Call): void {
-    if (this.route.holds(this, call, false)) return
-    this.queue.add(call)
     this.schedule()
+    if (!this.route.holds(this, call, false)) this.queue.add(call)
   }
 
   /** Starts flights for the queue. With `extra`, the first one needs no slot. */
@@ -47,6 +48,7 @@ export class Lane {
   private schedule(): void {
     if (this.scheduled) return
     this.scheduled = true
+    this.wake = ++this.route.wakes
     // Not queueMicrotask, which the fake timers of test frameworks replace.
     void Promise.resolve().then(() => {
       this.scheduled = false

@@ -24,6 +24,7 @@ export class Steering {
   /** Only grows, so that attempts which fail together move the client once. */
   turn: number
   requests = 0
+  wakes = 0
   /** Where failover alone would have put the client. */
   private home: number
   private target: number
@@ -47,7 +48,7 @@ export class Steering {
   /** The attempts in flight, except polls. */
   private flying = 0
   private hold: { ms: number, timer: ReturnType<typeof setTimeout>,
-    waiting: [Lane, Call | undefined][] } | undefined
+    waiting: [lane: Lane, call: Call | undefined, wake: number][] } | undefined
 
   /** Without `dial`, the client only fails over. */
   constructor(readonly settings: Settings, private dial: Dial | undefined) {
@@ -114,7 +115,7 @@ export class Steering {
   /** Whether a call waits for a move. If so, its lane is resumed afterwards. */
   holds(lane: Lane, call: Call, queued: boolean): boolean {
     if (!this.hold) return false
-    this.hold.waiting.push([lane, queued ? undefined : call])
+    this.hold.waiting.push([lane, queued ? undefined : call, lane.wake])
     if (call.deadline - performance.now() < 2 * this.hold.ms) this.release()
     return true
   }
@@ -206,6 +207,7 @@ export class Steering {
     clearTimeout(timer)
     this.hold = undefined
     let extra = EXTRA_REQUESTS_MAX
+    waiting.sort((a, b) => a[2] - b[2]) // as they would have been sent without the move
     waiting.forEach(([lane, call], at) => {
       if (call && !call.done) lane.queue.add(call)
       if (waiting[at + 1]?.[0] !== lane) lane.dispatch(extra-- > 0)
