@@ -37,8 +37,12 @@ READ, WRITE = call("ledger.info", raw=True), call("payment.newer", raw=True)
 FAR_MS = 10_000  # so far that a stalled machine does not end the wait for a move
 
 
+def steers(target):
+    return not target.options.get("fetch")
+
+
 def ordered(target):
-    return not target.sync and target.language != "go"
+    return steers(target) and not target.sync and target.language != "go"
 
 
 class Site(Proxy):
@@ -104,7 +108,7 @@ class Scene:
         return await self.site_of()
 
 
-@case(quick=True)
+@case(steers, quick=True)
 async def a_client_takes_the_nearest_node_and_a_writer_the_leader(t):
     scene, a, b, c = await Scene().start(t)
     a.trip, b.trip, c.trip, b.role = 30, 30, 1, "leader"
@@ -118,7 +122,7 @@ async def a_client_takes_the_nearest_node_and_a_writer_the_leader(t):
     assert await scene.after(30) is c, "it went to a far leader"
 
 
-@case()
+@case(steers)
 async def a_client_does_not_flap_and_returns_to_a_recovered_node(t):
     scene, a, b, _ = await Scene().start(t)
     a.trip, b.trip = 4, 1
@@ -137,7 +141,7 @@ async def a_client_does_not_flap_and_returns_to_a_recovered_node(t):
         assert await scene.after(0.2) is b
 
 
-@case()
+@case(steers)
 async def an_overloaded_client_returns_to_its_first_node(t):
     scene, a, b, _ = await Scene().start(t)
     b.role = "leader"
@@ -151,7 +155,7 @@ async def an_overloaded_client_returns_to_its_first_node(t):
         assert await scene.site_of() is a
 
 
-@case()
+@case(steers)
 async def older_nodes_and_balancers_cause_no_move(t):
     scene, a, b, c = await Scene().start(t)
     b.trip, b.role, c.trip, c.status = 1, None, 1, 307
@@ -163,16 +167,15 @@ async def older_nodes_and_balancers_cause_no_move(t):
     assert await scene.after(30) is a, "it left an older node"
 
 
-@case()
+@case(steers)
 async def measuring_is_rare_and_holds_up_nothing(t):
     scene, a, b, _ = await Scene().start(t, key=(await t.user())[1])
     for seconds, count in ((1.4, 5), (0.7, 10), (5.9, 10), (2.2, 15), (22, 15), (8.1, 20)):
         await scene.step(seconds)
         assert len(b.probes) == count, (seconds, len(b.probes))
     assert not any("Authorization" in headers for _, headers, _ in b.probes)
-    if not t.target.options.get("fetch"):
-        assert len({transport for *_, transport in b.probes}) == 4
-        await until("closed connections", lambda: all(one.is_closing() for *_, one in b.probes))
+    assert len({transport for *_, transport in b.probes}) == 4
+    await until("closed connections", lambda: all(one.is_closing() for *_, one in b.probes))
     b.status = None
     for _ in range(3):
         await scene.wait(30)
@@ -190,6 +193,14 @@ async def one_address_or_the_given_order_needs_no_measurement(t):
     assert await scene.after(30, WRITE) is b
     scene.client = await t.client(c)
     await scene.step()
+    assert not a.probes + b.probes + c.probes
+
+
+@case(lambda target: not steers(target))
+async def a_given_fetch_gets_only_the_calls(t):
+    scene, a, b, c = await Scene().start(t)
+    b.role = "leader"
+    assert await scene.after(30, WRITE) is a
     assert not a.probes + b.probes + c.probes
 
 
@@ -250,7 +261,7 @@ async def a_slow_call_postpones_a_move_but_no_other_call(t):
         assert await scene.site_of() is b
 
 
-@case()
+@case(steers)
 async def reads_do_not_go_back_after_a_move(t):
     async def sent(method, **params):
         return (await scene.site_of(call(method, params, raw=True))).requests[-1]["params"]
@@ -274,7 +285,7 @@ async def reads_do_not_go_back_after_a_move(t):
     assert await sent("payment.list", stale=True) == {"stale": True}
 
 
-@case()
+@case(steers)
 async def a_writer_finds_the_real_leader_and_misses_no_event(t):
     cluster = t.ledger.cluster
     leader = await cluster.wait_leader()
@@ -302,7 +313,7 @@ async def a_writer_finds_the_real_leader_and_misses_no_event(t):
     assert [one["id"] for one in value(await following)] == [one["params"]["id"] for one in calls]
 
 
-@case(scripted, release=True)
+@case(lambda target: scripted(target) and steers(target), release=True)
 async def a_measurement_survives_fork_and_keeps_no_process_alive(t):
     sites = [await Site(t.ledger.urls("http")[0], name).start() for name in "12"]
     for site in sites:
@@ -321,11 +332,11 @@ if {t.target.sync}:
 else:
     asyncio.run(AsyncClient().ledger.info())
 print("done", flush=True)
-""" if t.target.python else f"""
-import {{ Client }} from 'payledger'
+""" if t.target.python else """
+import { Client } from 'payledger'
 const plain = setTimeout
 globalThis.setTimeout = (run, ms, ...rest) => plain(run, ms === 1500 ? 600000 : ms, ...rest)
-await new Client({{ {'fetch' * bool(t.target.options)} }}).ledger.info()
+await new Client().ledger.info()
 console.log('done')
 """, exit_seconds=20, PAYLEDGER_NODES=",".join(t.url(site.port) for site in sites))
 

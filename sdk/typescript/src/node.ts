@@ -11,8 +11,6 @@ import type { NewKey } from './keys.js'
 import type { ClientOptions, Settings } from './options.js'
 import { SUBPROTOCOL, socketTransport, standardSocketTransport } from './socket.js'
 import type { Socket } from './socket.js'
-import { dialFetch } from './survey.js'
-import type { Dial } from './survey.js'
 import { REPLY_BYTES_MAX, fetchTransport } from './transport.js'
 import type { Transport } from './transport.js'
 
@@ -21,9 +19,6 @@ export * from './shared.js'
 function http(settings: Settings): Transport {
   return settings.fetch ? fetchTransport(settings) : httpTransport(settings)
 }
-
-const dial: Dial = (settings, ...rest) =>
-  (settings.fetch && !settings.ca ? dialFetch : dialHttp)(settings, ...rest)
 
 type SocketClass = new (url: string, protocol: string, options: object) => Socket
 
@@ -53,7 +48,7 @@ function socket({ key, ca }: Settings): Transport {
 /** A client of one cluster. It connects on first use. Create one and share it. */
 export class Client extends BaseClient {
   constructor(options: ClientOptions = {}) {
-    super(options, { http, socket, dial, readFile: (path) => readFileSync(path, 'utf8') })
+    super(options, { http, socket, dial: dialHttp, readFile: (path) => readFileSync(path, 'utf8') })
     try {
       if (options.ca !== undefined) new X509Certificate(options.ca)
     } catch (cause) {

@@ -55,6 +55,7 @@ export class Steering {
     this.turn = this.home = this.target = settings.inOrder ? 0 : below(settings.nodes.length)
     this.readings = settings.nodes.map(() => new Reading())
     if (settings.inOrder || settings.nodes.length === 1) this.dial = undefined
+    if (settings.fetch) this.dial = undefined // its connection attempts can keep the process alive
   }
 
   protected get here(): number {

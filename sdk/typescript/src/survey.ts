@@ -34,11 +34,3 @@ export async function probe(get: ReturnType<Dial>, reading: Reading): Promise<vo
     reading.names.add(name)
   }
 }
-
-export const dialFetch: Dial = ({ fetch: send = fetch }, url, _end, signal) => async () => {
-  signal.throwIfAborted()
-  const response = await send(url, { method: 'GET', headers: {}, redirect: 'manual', signal })
-  const role = response.headers.get('payledger-role')
-  if (role) await response.text() // frees the connection for the next sample
-  return [response.status, role, response.headers.get('payledger-node')]
-}
