@@ -29,6 +29,8 @@ class Options(unittest.TestCase):
     def setUp(self):
         self.build = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.build / "payledgerd").touch()
+        (self.build / "bench").mkdir()
+        (self.build / "bench/relay").touch()
         self.enterContext(mock.patch.object(arguments, "PROFILED", self.build))
         self.enterContext(mock.patch.dict(os.environ))
         self.enterContext(mock.patch("shutil.which"))
@@ -40,8 +42,9 @@ class Options(unittest.TestCase):
         """Returns the exit status, or "started", and the output."""
         words = [str(self.build) if word == "BUILD" else word for word in command.split()]
         output = io.StringIO()
+        sys.modules.pop("proxy", None)  # the cluster tests and the conformance suite each have one
         with mock.patch("sys.argv", words), contextlib.redirect_stdout(output), \
-                contextlib.redirect_stderr(output), \
+                contextlib.redirect_stderr(output), mock.patch("sys.path", list(sys.path)), \
                 self.assertRaises((SystemExit, Started)) as ended:
             runpy.run_path(str(BENCH / words[0]), run_name="__main__")
         return getattr(ended.exception, "code", "started"), output.getvalue()
