@@ -67,7 +67,7 @@ void hold_add_up(struct view *view, const struct payment *payment, struct plan *
         plan->held_before[i] = account_held(&plan->accounts[i]);
     }
     for (uint32_t leg = 0; leg < payment->legs_count; leg++) {
-        const struct change change =
+        struct change change =
             payment_waited(decision->wait.status)
                 ? change_of_wait(decision->wait.status, payment->legs[leg].amount)
                 : change_of(payment, plan, leg);
@@ -77,6 +77,7 @@ void hold_add_up(struct view *view, const struct payment *payment, struct plan *
         if (debit->debits_held + change.held < change.given_back ||
             credit->credits_held + change.held < change.given_back) {
             view_fail(view, STATUS_CORRUPT); /* the account's row or the hold's is outdated */
+            change.given_back = 0;           /* later steps assert that no counter has wrapped */
         }
         debit->debits_held += change.held - change.given_back;
         if (!(payment->kind == KIND_END && MUTANT("end-forgets-credits"))) {
