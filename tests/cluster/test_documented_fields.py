@@ -21,6 +21,7 @@ SHARED = {r"account\.(open|update|get)": "Account", r"(user|key)\.(create|update
           r"cluster\.(add|remove|lead)": "Members"}
 # These need a health problem, a backup, load or an upgrade, and are left to those tests.
 ELSEWHERE = ("Problem", "NewestBackup", "BackupCheck", "cluster.status backup",
+             "OffSiteCopy", "cluster.status off_site",
              "ErrorData retry_after_ms", "ErrorData trace", "BusyClient", "ClusterUpgradedEvent")
 NOTE = {"metadata": {"a": 1}}
 
