@@ -148,6 +148,43 @@ bool fence_has_forked(const struct peer_state *peer, uint64_t raft_id)
            (history->match == HISTORY_FORKED || history->report.match == HISTORY_FORKED);
 }
 
+static uint32_t log_era(const struct node *node)
+{
+    return consensus_era(consensus_term_at(node->consensus, consensus_last_index(node->consensus)));
+}
+
+/* The peer's Raft id if it goes on in an earlier era than this log's, or 0. */
+static uint64_t left_behind_id(const struct node *node, const struct peer_state *peer)
+{
+    const struct link_history *theirs = &peer->history.report;
+    const bool is_apart = fence_has_forked(peer, theirs->raft_id) ||
+                          (theirs->pays && theirs->term == theirs->end.term);
+    return is_apart && fence_peer_differs(node, peer) &&
+                   consensus_era(theirs->end.term) < log_era(node)
+               ? theirs->raft_id
+               : 0;
+}
+
+/* The other side may refuse this incarnation, which then cannot compare the histories itself. */
+bool fence_is_left_behind(const struct node *node, uint64_t raft_id)
+{
+    for (uint32_t i = 0; i < node->peers_count && !MUTANT("left-behind-awaited"); i++) {
+        const struct peer_history *history = &node->peers[i].history;
+        if (raft_id != 0 && left_behind_id(node, &node->peers[i]) == raft_id) {
+            return true;
+        }
+        const bool is_witness = is_recent(node, history->heard_ms, PEER_SILENT_MS) &&
+                                fence_admits(node, &node->peers[i]) &&
+                                consensus_era(history->report.end.term) == log_era(node);
+        for (uint32_t k = 0; is_witness && k < NODES_MAX; k++) {
+            if (raft_id != 0 && history->report.left_behind[k] == raft_id) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* A node that has nothing after the fork fits both histories, and must not elect the earlier one.
  */
 static bool prefers_later(struct node *node, const struct link_history *theirs)
@@ -165,13 +202,15 @@ void fence_compare(struct node *node, struct peer_state *peer)
     }
     const enum history_match before = history->match;
     /* An idle quorum only seems to lag. If it took the other's term, its era would be the same. */
-    const bool both_pay = node->fence->pays && history->report.pays &&
-                          !MUTANT("idle-quorum-lags") &&
-                          consensus_era(history->report.committed.term) != own_era(node);
+    const uint32_t era = consensus_era(history->report.committed.term);
+    const bool eras_differ =
+        node->fence->pays && !MUTANT("idle-quorum-lags") &&
+        (history->report.pays ? era != own_era(node)
+                              : era > consensus_era(consensus_term(node->consensus)));
     if (before == HISTORY_FORKED || is_forked(node, history)) {
         history->match = HISTORY_FORKED;
     } else {
-        history->match = both_pay || prefers_later(node, &history->report)
+        history->match = eras_differ || prefers_later(node, &history->report)
                              ? HISTORY_OTHER
                              : log_match(node, &history->report);
     }
@@ -184,7 +223,7 @@ void fence_send(struct node *node, const struct peer_state *peer)
     const struct consensus_end committed = consensus_committed_end(consensus);
     const uint64_t last = consensus_last_index(consensus);
     const struct consensus_end shared = consensus_last_within(consensus, peer->history.report.end);
-    const struct link_item item = {
+    struct link_item item = {
         .kind = LINK_HISTORY,
         .history = {.raft_id = datadir_identity(node->dir)->raft_id,
                     .run = node->run,
@@ -200,6 +239,9 @@ void fence_send(struct node *node, const struct peer_state *peer)
                     .shared = shared,
                     .shared_id = consensus_stamp_at(consensus, shared.index).id,
                     .outdated_by = fence_outdated_by(node)}};
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        item.history.left_behind[i] = left_behind_id(node, &node->peers[i]);
+    }
     peer_item(node, peer->id, &item);
 }
 

@@ -47,6 +47,8 @@ bool fence_admits(const struct node *node, const struct peer_state *peer);
 bool fence_peer_differs(const struct node *node, const struct peer_state *peer);
 /* Has this incarnation committed other entries? It then has none of this node's later ones. */
 bool fence_has_forked(const struct peer_state *peer, uint64_t raft_id);
+/* Does it go on in an earlier era, as this node or a peer with its history has found? */
+bool fence_is_left_behind(const struct node *node, uint64_t raft_id);
 /* Does the peer refuse this incarnation as replaced? */
 bool fence_is_refused(const struct node *node, const struct peer_state *peer);
 /* A peer that has gone on with another history while this node has no quorum, or 0. */

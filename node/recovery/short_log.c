@@ -263,7 +263,7 @@ static struct log_report voter_report(struct node *node, uint64_t raft_id, uint3
     if (peer == NULL || is_predecessor(node, &peer->log, raft_id, voters, now_ns)) {
         return (struct log_report){.id = id};
     }
-    if (fence_has_forked(peer, raft_id)) {
+    if (fence_has_forked(peer, raft_id) || fence_is_left_behind(node, raft_id)) {
         return (struct log_report){.id = id, .is_replaced = true};
     }
     struct log_report report = report_of(node, peer, raft_id, now_ns);

@@ -286,6 +286,9 @@ static void history_write(struct buffer *out, const struct link_history *history
     end_write(out, &history->shared);
     write_u64(out, history->shared_id);
     write_u32(out, history->outdated_by);
+    for (uint32_t i = 0; i < NODES_MAX; i++) {
+        write_u64(out, history->left_behind[i]);
+    }
 }
 
 static void history_read(struct reader *reader, struct link_history *history)
@@ -308,6 +311,9 @@ static void history_read(struct reader *reader, struct link_history *history)
     history->shared = end_read(reader);
     history->shared_id = read_u64(reader);
     history->outdated_by = read_u32(reader);
+    for (uint32_t i = 0; i < NODES_MAX; i++) {
+        history->left_behind[i] = read_u64(reader);
+    }
     reader->failed = reader->failed || history->run == 0;
 }
 

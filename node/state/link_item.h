@@ -99,6 +99,7 @@ struct link_history {
     struct consensus_end shared;         /* its last entry that the receiver's log may have too */
     uint64_t committed_id, shared_id;    /* of the stamps there */
     uint32_t outdated_by;                /* of fence_outdated_by */
+    uint64_t left_behind[NODES_MAX];     /* Raft ids for fence_is_left_behind, or 0 */
 };
 
 /* Disk and map of a node. */

@@ -223,11 +223,13 @@ static uint64_t sides_write(struct process *old, struct process *third, uint32_t
     return old->served + third->served - served;
 }
 
-/*
- * Two nodes are cut off and keep paying. The operator replaces one of them, and runs `proceed`.
- * Then any of the links between the sides heal.
- */
-void forks_split_site(struct dice *dice)
+struct sides {
+    struct process *first, *fresh; /* go on */
+    struct process *third, *old;   /* are cut off */
+};
+
+/* Two nodes are cut off and keep paying. The operator replaces one of them, and runs `proceed`. */
+static struct sides sides_make(struct dice *dice)
 {
     pay_one(begin());
     struct process *first = &processes[dice_below(dice, processes_count)];
@@ -251,6 +253,40 @@ void forks_split_site(struct dice *dice)
     if (sides_write(old, third, (uint32_t)dice_between(dice, 1, 12)) == 0) {
         world_fail("scenario: only one side pays");
     }
+    return (struct sides){first, fresh, third, old};
+}
+
+/* The sides meet after a power cut. The third node refuses the new one, whose log is torn. */
+void forks_split_torn(struct dice *dice)
+{
+    const struct sides sides = sides_make(dice);
+    pass(2 * SECONDS);
+    process_end(sides.first, DEATH_KILL);
+    process_end(sides.fresh, DEATH_KILL);
+    tails_tear(sides.fresh);
+    if (dice_chance(dice, 50)) {
+        tails_tear(sides.first);
+    }
+    sides.first->config.peer_wait_seconds = sides.fresh->config.peer_wait_seconds = 0;
+    wire_heal();
+    revive(sides.first);
+    revive(sides.fresh);
+    pass(MEETING_S * SECONDS);
+    if (sides_write(sides.old, sides.third, 2) != 0) {
+        world_fail("scenario: both sides acknowledge after a power cut");
+    }
+    process_end(sides.old, DEATH_KILL);
+    apart_replace(sides.third);
+}
+
+/* Any of the links between the sides heal. */
+void forks_split_site(struct dice *dice)
+{
+    const struct sides sides = sides_make(dice);
+    struct process *first = sides.first;
+    struct process *fresh = sides.fresh;
+    struct process *third = sides.third;
+    struct process *old = sides.old;
     if (dice_chance(dice, 20)) {
         restart_beside(first, old);
     }

@@ -272,7 +272,8 @@ static void test_history_item(void **state)
                                                       {14, 15},
                                                       16,
                                                       17,
-                                                      18}};
+                                                      18,
+                                                      {19, 0, 20}}};
     struct link_item read;
     round_trip(&item, &read);
     assert_memory_equal(&read.history, &item.history, sizeof(item.history));
