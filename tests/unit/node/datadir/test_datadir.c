@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "tests/support/check.h"
+#include "tests/support/child.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -219,7 +220,7 @@ static void test_a_second_process_is_kept_out(void **state)
     datadir_close(dir);
     check_ok(open_dir(fixture, &dir));
 
-    pid_t child = fork();
+    pid_t child = child_fork();
     assert_true(child >= 0);
     if (child == 0) {
         char verdict = open_dir(fixture, &second) == STATUS_LOCKED ? 'L' : 'x';
