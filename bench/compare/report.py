@@ -31,7 +31,7 @@ def machine_text(report: dict) -> str:
     versions = [*versions.values(), *(f"{name} {version}" for name, version
                                       in about.get("packages", {}).items() if version)]
     return (f"{about['cpu']}, {about['cores']} cores, {about['memory_mib']} MiB, "
-            f"{about['system']}, Linux {about['kernel']}, {about['disk']}; "
+            f"{about['system']}, {about['disk']}; "
             f"{', '.join(filter(None, versions))}.")
 
 
