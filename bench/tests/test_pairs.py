@@ -111,5 +111,5 @@ class Pairs(unittest.TestCase):
         with mock.patch("builtins.open", page):
             publish.publish(found)
         written = page().write.call_args[0][0]
-        self.assertEqual(written.count("Linux 6, ext4"), 1)
+        self.assertEqual(written.count("Debian, ext4"), 1)
         self.assertIn("At commit bbb222: ", written)
