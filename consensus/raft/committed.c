@@ -173,7 +173,8 @@ static void heed_look(struct consensus *consensus)
                   "committed, and neither the candidate nor this node has it%s",
                   heed->refused, heed->peer, (unsigned long long)heed->end.index,
                   (unsigned long long)heed->end.term,
-                  forgot ? ": one of their disks has lost writes (docs/operations/recovery.md)"
+                  forgot ? ": one of their disks has lost writes "
+                           "(docs/reference/recovery.md#different-histories)"
                          : "");
     }
     heed->refused = 0;

@@ -190,11 +190,12 @@ static void guard_cut(struct guard *guard, raft_index index)
     const raft_index applied = raft_last_applied(guard->raft);
     const raft_index kept = applied > guard->applied ? applied : guard->applied;
     if (index <= kept && !guard->closing) {
-        fail_stop(EXIT_DIVERGED, "raft",
-                  "leader %llu wants to truncate this log at index=%llu, but entries up to "
-                  "index=%llu were acknowledged and the other nodes lack them. Nothing was "
-                  "truncated; keep this data directory (docs/operations/recovery.md)",
-                  guard->heard_leader, index, kept);
+        fail_stop(
+            EXIT_DIVERGED, "raft",
+            "leader %llu wants to truncate this log at index=%llu, but entries up to "
+            "index=%llu were acknowledged and the other nodes lack them. Nothing was "
+            "truncated; keep this data directory (docs/reference/recovery.md#different-histories)",
+            guard->heard_leader, index, kept);
     }
     const struct consensus *consensus = consensus_of(guard->io);
     if (consensus->callbacks.on_cut != NULL) {

@@ -20,7 +20,7 @@ enum { GUARD_PERIOD_MS = 1000 }; /* between two looks of the watchdog */
 
 #define GUARD_APPLIED_TEXT                                                                         \
     "this node has applied entries that the leader does not have. Keep this data directory and "   \
-    "see docs/operations/recovery.md"
+    "see docs/reference/recovery.md#different-histories"
 
 /* The entries that were loaded at the start and are still in the log (guard_loaded.c). */
 struct guard_loaded {

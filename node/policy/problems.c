@@ -338,12 +338,11 @@ static int64_t backup_same_disk(const struct seen *seen, const struct cluster_no
 
 /* ---- the table ----------------------------------------------------------------------------- */
 
-#define HELP_OUTAGE   "docs/operations/troubleshooting.md#payments-have-stopped-or-a-node-is-down"
+#define HELP_OUTAGE   "docs/operations/recovery.md#choose-a-runbook"
 #define HELP_PROBLEMS "docs/operations/troubleshooting.md#health-problems"
-#define HELP_OUTVOTED "docs/operations/recovery.md#a-node-was-outvoted"
+#define HELP_OUTVOTED "docs/reference/recovery.md#a-node-was-outvoted"
 #define HELP_CLOCKS   "docs/operations/deploy.md#clocks"
-#define HELP_UNCLEAN  "docs/operations/recovery.md#unclean-stop"
-#define HELP_TIED     "docs/operations/recovery.md#tied-ledgers"
+#define HELP_TIED     "docs/reference/recovery.md#tied-ledgers"
 #define HELP_VANISHED "docs/operations/backup.md#vanished-backups"
 #define HELP_VERIFY   "docs/operations/backup.md#verify-a-backup"
 #define HELP_BACKUP   "docs/operations/backup.md#back-up"
@@ -379,7 +378,7 @@ static const struct problem_row {
     {"runs_twice", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, runs_twice},
     {"client_limited", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1, NEVER, client_limited},
     {"not_closed", HELP_PROBLEMS, ABOUT_CLUSTER, PROBLEM_BEGIN_MS, 1, NEVER, not_closed},
-    {"vote_withheld", HELP_UNCLEAN, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, vote_withheld},
+    {"vote_withheld", HELP_OUTAGE, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, vote_withheld},
     {"index_exceeds_memory", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, NEVER, index_large},
     {"no_agreement", HELP_TIED, ABOUT_HEARD, PROBLEM_BEGIN_MS, NEVER, 1, no_agreement},
     {"link_faulty", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1, NEVER, link_faulty},

@@ -84,7 +84,7 @@ void node_damaged(void *data, const char *what)
     if (node->peers_count == 0) {
         fail_stop(EXIT_DATA, PART,
                   "the ledger's file is corrupt: %s. There is no peer to copy the ledger from: "
-                  "keep the data directory, and see docs/operations/recovery.md",
+                  "keep the data directory, and see docs/reference/recovery.md#corrupt-ledger",
                   said);
     }
     log_error(PART, "the ledger's file is corrupt: %s: fetching the ledger from a peer", said);
@@ -101,7 +101,8 @@ enum exit_status damage_look(struct node *node)
     if (node->peers_count == 0) {
         log_error(PART,
                   "an earlier run crashed while reading the ledger's file: the file is corrupt, "
-                  "and there is no peer to copy the ledger from: see docs/operations/recovery.md");
+                  "and there is no peer to copy the ledger from: see "
+                  "docs/reference/recovery.md#corrupt-ledger");
         return EXIT_DATA;
     }
     log_error(PART, "an earlier run crashed while reading the ledger's file: the file is corrupt");

@@ -240,14 +240,14 @@ static void no_majority(struct node *node)
                   (unsigned long long)divergence->poll.question.seq);
     }
     if (divergence->status.rounds % WAIT_LOG_ROUNDS == 1) {
-        log_error(
-            PART,
-            "the state at seq %llu differs between nodes, and no majority agrees (same=%u "
-            "other=%u): start all nodes so that they can decide (docs/operations/recovery.md)",
-            (unsigned long long)divergence->poll.question.seq,
-            poll_count(node, &divergence->poll, POLL_SAME),
-            poll_count(node, &divergence->poll, POLL_OTHER) +
-                poll_count(node, &divergence->poll, POLL_THIRD));
+        log_error(PART,
+                  "the state at seq %llu differs between nodes, and no majority agrees (same=%u "
+                  "other=%u): start all nodes so that they can decide "
+                  "(docs/reference/recovery.md#tied-ledgers)",
+                  (unsigned long long)divergence->poll.question.seq,
+                  poll_count(node, &divergence->poll, POLL_SAME),
+                  poll_count(node, &divergence->poll, POLL_OTHER) +
+                      poll_count(node, &divergence->poll, POLL_THIRD));
     }
     const struct position position = ledger_thread_position(node->ledger_thread);
     ask(node, position.seq, &position.digest);

@@ -365,7 +365,7 @@ static void report_take(struct node *node, struct peer_state *peer,
         log_error(PART,
                   "node %u has another history: it has seq %llu at index %llu, and this node seq "
                   "%llu at index %llu. They ignore each other. Keep both data directories "
-                  "(docs/operations/recovery.md)",
+                  "(docs/reference/recovery.md#different-histories)",
                   peer->id, (unsigned long long)report->ledger.seq,
                   (unsigned long long)report->ledger.index, (unsigned long long)own.seq,
                   (unsigned long long)own.index);
@@ -440,6 +440,6 @@ void fence_tick(struct node *node, uint64_t now_ns)
     fail_stop(EXIT_DIVERGED, PART,
               "node %u is in a quorum that has gone on with another history. This ledger ends at "
               "seq %llu, and may have payments that the others lack. Keep this data directory, and "
-              "do not start it again (docs/operations/recovery.md)",
+              "do not start it again (docs/reference/recovery.md#different-histories)",
               fence->rival, (unsigned long long)ledger_mark(node).seq);
 }

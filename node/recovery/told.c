@@ -302,7 +302,7 @@ static void accusation_tell(const struct node *node, const struct peer_state *ac
                   "node %u reports that this node's log once reached further than `format` or "
                   "`restore` left it: this cluster has run before. This node does not participate "
                   "until that is resolved. Do not restart it while node %u is down: payments may "
-                  "be lost (docs/operations/recovery.md)",
+                  "be lost (docs/reference/recovery.md#rollback-reports)",
                   accuser->id, accuser->id);
         return;
     }

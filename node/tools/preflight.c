@@ -47,8 +47,9 @@ static bool data_fits(const struct config *config, char *text, size_t size)
     }
     (void)snprintf(
         text, size, "%s %s", data,
-        place == IDENTITY_COPIED ? "was copied or restored from files: when started, the node "
-                                   "rejoins as a new member (docs/operations/recovery.md)"
+        place == IDENTITY_COPIED
+            ? "was copied or restored from files: when started, the node "
+              "rejoins as a new member (docs/reference/recovery.md#copied-data-directories)"
         : place == IDENTITY_SAME
             ? "belongs to this node"
             : "belongs to this node; on this file system, a copy cannot be told from the original");

@@ -322,7 +322,7 @@ static void fetch_show(const struct fetch *fetch)
     } else {
         client_port_waits(port,
                           "waiting for a peer to copy the ledger from: %u attempts so far. Start "
-                          "all nodes, or see docs/operations/recovery.md#corrupt-ledger",
+                          "all nodes, or see docs/reference/recovery.md#corrupt-ledger",
                           fetch->tries);
     }
 }

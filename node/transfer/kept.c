@@ -151,7 +151,7 @@ static void kept_judge(struct node *node, const char *kept, uint64_t seq, enum s
     } else {
         log_error(PART,
                   "this ledger had payments up to seq %llu that the other nodes lack: it is "
-                  "preserved in %s (docs/operations/recovery.md)",
+                  "preserved in %s (docs/reference/recovery.md#different-histories)",
                   (unsigned long long)seq, kept);
     }
 }

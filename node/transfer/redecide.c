@@ -83,7 +83,7 @@ void transfer_redecide(struct node *node)
     download_open(&download, node, &(struct download_options){.wanted.index = durable.index});
     if (!agreed_position(node, &durable, NULL, &target)) {
         log_error(PART, "cannot rebuild the ledger: no position has been agreed since the upgrade "
-                        "(docs/operations/recovery.md#tied-ledgers)");
+                        "(docs/reference/recovery.md#tied-ledgers)");
     } else if (journal_store(&download, node->ledger, target)) {
         diverge_give_up(node);
         (void)download_accept(&download); /* otherwise the next start asks the peers */

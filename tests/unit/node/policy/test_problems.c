@@ -516,12 +516,30 @@ static void the_documents_have_each_of_them(void **state)
     }
 }
 
+static void an_outage_links_to_the_runbooks_and_a_rare_case_to_its_section(void **state)
+{
+    (void)state;
+    status.payments_accepted = false;
+    status.nodes[2].reachable = false;
+    status.nodes[0].counters[METRIC_AWAITED_NODE] = 3;
+    status.nodes[1].counters[METRIC_DECIDING_NODE] = 3;
+    status.nodes[1].counters[METRIC_WRONG_RESULT_TIME] = (uint64_t)WALL_S;
+    pass(10);
+    const char *runbooks = "docs/operations/recovery.md#choose-a-runbook";
+    assert_string_equal(find("payments_stopped", 0)->help, runbooks);
+    assert_string_equal(find("vote_withheld", 1)->help, runbooks);
+    assert_string_equal(find("no_agreement", 2)->help, "docs/reference/recovery.md#tied-ledgers");
+    assert_string_equal(find("wrong_result", 0)->help,
+                        "docs/reference/recovery.md#a-node-was-outvoted");
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_healthy_cluster_has_none),
+        TEST(an_outage_links_to_the_runbooks_and_a_rare_case_to_its_section),
         TEST(only_nodes_that_all_reach_each_other_count),
         TEST(a_wait_never_overstates_what_survives),
         TEST(the_turn_of_a_second_is_no_lag),
