@@ -343,6 +343,19 @@ static bool status_problems(const struct console *console, const struct value *s
     return failed;
 }
 
+/* The problem that is the summary has no line of its own, so its link ends the output. */
+static void status_runbook(const struct console *console, const struct value *status)
+{
+    for (const struct value *problem = value_first(member(status, "problems")); problem != NULL;
+         problem = value_next(problem)) {
+        if (text_equal(member_text(problem, "text"), member_text(status, "summary"))) {
+            const struct text help = member_text(problem, "help");
+            (void)fprintf(console->out, "what to do: %.*s\n", (int)help.size, help.data);
+            return;
+        }
+    }
+}
+
 static void status_head(const struct console *console, const struct value *status)
 {
     const struct text summary = member_text(status, "summary");
@@ -443,6 +456,7 @@ enum client_exit status_run(struct console *console)
         status_off_site(console, reply.result);
         status_level(console, reply.result);
         status_starting(console, reply.result);
+        status_runbook(console, reply.result);
     }
     return status_problems(console, reply.result, false) ? CLIENT_REFUSED : CLIENT_DONE;
 }

@@ -77,6 +77,7 @@ async def without_a_majority_payments_have_stopped(run):
     assert not status["payments_accepted"] and status["problems"][0]["severity"] == "error"
     done = await asyncio.to_thread(pay_tool, cluster, "status", node=left, status=REFUSED)
     assert done.stdout.startswith("Payments have stopped."), done.stdout
+    assert done.stdout.endswith(": docs/operations/recovery.md#choose-a-runbook\n"), done.stdout
 
 
 @case(60)
