@@ -11,6 +11,8 @@
 #include "node/datadir/change_marker.h"
 #include "node/request/request.h"
 
+#include <string.h>
+
 static const char *const PART = "history";
 
 enum {
@@ -28,6 +30,8 @@ struct fence {
     bool keeps_ledger; /* only this node's log differs from that quorum's */
     uint32_t era;      /* of a paying quorum, and above this node's */
     uint64_t era_ms;   /* when one of its nodes was last heard */
+    /* In the places of node->peers: its ticket is newer than the process of every peer. */
+    bool is_asked_again[NODES_MAX];
 };
 
 void fence_open(struct node *node)
@@ -217,6 +221,25 @@ void fence_compare(struct node *node, struct peer_state *peer)
     node->gossip_at_ns = history->match != before ? 0 : node->gossip_at_ns;
 }
 
+/*
+ * A peer that was left behind may have caught up while this node was paused, and have the only copy
+ * of what another node lost in a crash. Only a report from after that crash is passed on, so the
+ * peer must first answer a new ticket, as after a broken link.
+ */
+static uint64_t left_behind_confirm(struct node *node, uint32_t place)
+{
+    struct peer_history *history = &node->peers[place].history;
+    const uint64_t raft_id = left_behind_id(node, &node->peers[place]);
+    if (raft_id == 0 || MUTANT("stale-witness")) {
+        return raft_id;
+    }
+    if (!node->fence->is_asked_again[place]) {
+        node->fence->is_asked_again[place] = true;
+        history->breaks++;
+    }
+    return history->report.echo == node->run + history->breaks ? raft_id : 0;
+}
+
 void fence_send(struct node *node, const struct peer_state *peer)
 {
     const struct consensus *consensus = node->consensus;
@@ -227,7 +250,6 @@ void fence_send(struct node *node, const struct peer_state *peer)
         .kind = LINK_HISTORY,
         .history = {.raft_id = datadir_identity(node->dir)->raft_id,
                     .run = node->run,
-                    .ticket = node->run + peer->history.breaks,
                     .echo = peer->history.report.ticket,
                     .match = peer->history.match,
                     .pays = node->fence->pays,
@@ -240,8 +262,9 @@ void fence_send(struct node *node, const struct peer_state *peer)
                     .shared_id = consensus_stamp_at(consensus, shared.index).id,
                     .outdated_by = fence_outdated_by(node)}};
     for (uint32_t i = 0; i < node->peers_count; i++) {
-        item.history.left_behind[i] = left_behind_id(node, &node->peers[i]);
+        item.history.left_behind[i] = left_behind_confirm(node, i);
     }
+    item.history.ticket = node->run + peer->history.breaks;
     peer_item(node, peer->id, &item);
 }
 
@@ -345,6 +368,9 @@ static void report_take(struct node *node, struct peer_state *peer,
     const bool differed = differs(history);
     const bool is_answer = report->echo == node->run + history->breaks;
     node->gossip_at_ns = report->ticket != history->report.ticket ? 0 : node->gossip_at_ns;
+    if (report->run != history->report.run) {
+        memset(node->fence->is_asked_again, 0, sizeof(node->fence->is_asked_again));
+    }
     history->report = *report;
     /* Otherwise the peer may have compared an earlier process of this node. */
     history->report.match =

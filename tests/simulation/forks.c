@@ -204,31 +204,69 @@ static void lead_give(void *process)
     consensus_resign(((struct process *)process)->consensus, "scenario");
 }
 
-/* Writes to both sides. Returns how many requests the side that is apart has acknowledged. */
-static uint64_t sides_write(struct process *old, struct process *third, uint32_t seconds)
+static uint32_t nodes_apart(void)
 {
-    struct process *leader = leader_of(ALL & ~bit(third));
+    uint32_t group = 0;
+    for (uint32_t i = 0; i < processes_count; i++) {
+        group |= processes[i].is_apart ? bit(&processes[i]) : 0;
+    }
+    return group;
+}
+
+static uint64_t served_apart(void)
+{
+    uint64_t served = 0;
+    for (uint32_t i = 0; i <= processes_count; i++) {
+        served += processes[i].served;
+    }
+    return served;
+}
+
+/* Writes to both sides. Returns how many requests the side that is apart has acknowledged. */
+static uint64_t sides_write(uint32_t seconds)
+{
+    struct process *leader = leader_of(ALL & ~nodes_apart());
     const uint64_t term = consensus_term(leader->consensus);
-    const uint64_t served = old->served + third->served;
+    const uint64_t served = served_apart();
     for (uint32_t i = 0; i < seconds * 5; i++) {
         /* A follower may forward the write to the other side. */
-        struct process *writer = process_serves(old) && old->node->epoch_runs ? old : third;
-        if (process_serves(writer) && writer->node->epoch_runs) {
-            write_apart(writer);
+        for (struct process *writer = processes; writer <= &processes[processes_count]; writer++) {
+            if (writer->is_apart && process_serves(writer) && writer->node->epoch_runs) {
+                write_apart(writer);
+            }
         }
         (void)clients_pay(leader);
         pass(200 * MILLISECONDS);
         leader_require(leader, term);
     }
-    return old->served + third->served - served;
+    return served_apart() - served;
 }
 
 struct sides {
     struct process *first, *fresh; /* go on */
-    struct process *third, *old;   /* are cut off */
+    struct process *third, *old;   /* are cut off, with one more node of five */
 };
 
-/* Two nodes are cut off and keep paying. The operator replaces one of them, and runs `proceed`. */
+static void sides_cut(void)
+{
+    for (uint32_t i = 0; i <= processes_count; i++) {
+        for (uint32_t j = 0; j <= processes_count; j++) {
+            wire_cut(i, j, processes[i].is_apart != processes[j].is_apart);
+        }
+    }
+}
+
+static void sides_proceed(struct process *third)
+{
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].held = processes[i].is_apart; /* as the operator believes */
+    }
+    if (!operator_sees_through(third, 2 * (uint64_t)WAIT_S) || process_leader() == NULL) {
+        world_fail("scenario: the others do not go on without node %u", third->id);
+    }
+}
+
+/* A quorum is cut off and keeps paying. The operator replaces one of them, and runs `proceed`. */
 static struct sides sides_make(struct dice *dice)
 {
     pay_one(begin());
@@ -238,45 +276,113 @@ static struct sides sides_make(struct dice *dice)
     while (disk_last(&first->disk) < oracle_figures().last_index) {
         (void)world_step();
     }
-    process_end(third, DEATH_KILL);
-    struct process *old = joins_replace_machine(fresh);
-    third->is_apart = third->dials_old = true;
-    only_among(ALL & ~bit(third));
-    pair_cut(first, old, true);
-    revive(old);
-    revive(third);
-    write_apart_until(third, UINT64_C(1) << dice_below(dice, 7));
-    third->held = true; /* as the operator believes */
-    if (!operator_sees_through(third, 2 * (uint64_t)WAIT_S) || process_leader() == NULL) {
-        world_fail("scenario: node %u does not go on", first->id);
+    for (uint32_t i = 0; i < processes_count / 2; i++) {
+        struct process *away = other_than(bit(first) | bit(fresh) | nodes_apart());
+        process_end(away, DEATH_KILL);
+        away->is_apart = away->dials_old = true;
+        revive(away);
     }
-    if (sides_write(old, third, (uint32_t)dice_between(dice, 1, 12)) == 0) {
+    struct process *old = joins_replace_machine(fresh);
+    sides_cut();
+    revive(old);
+    write_apart_until(third, UINT64_C(1) << dice_below(dice, 7));
+    sides_proceed(third);
+    if (sides_write((uint32_t)dice_between(dice, 1, 12)) == 0) {
         world_fail("scenario: only one side pays");
     }
     return (struct sides){first, fresh, third, old};
 }
 
-/* The sides meet after a power cut. The third node refuses the new one, whose log is torn. */
+/* The sides meet after a power cut. The other side refuses the new node, whose log is torn. */
 void forks_split_torn(struct dice *dice)
 {
     const struct sides sides = sides_make(dice);
     pass(2 * SECONDS);
-    process_end(sides.first, DEATH_KILL);
-    process_end(sides.fresh, DEATH_KILL);
-    tails_tear(sides.fresh);
-    if (dice_chance(dice, 50)) {
-        tails_tear(sides.first);
+    for (struct process *process = processes; process < sides.old; process++) {
+        if (!process->is_apart) {
+            process_end(process, DEATH_KILL);
+            if (process == sides.fresh || dice_chance(dice, 50)) {
+                tails_tear(process);
+            }
+            process->config.peer_wait_seconds = 0;
+            revive(process);
+        }
     }
-    sides.first->config.peer_wait_seconds = sides.fresh->config.peer_wait_seconds = 0;
     wire_heal();
-    revive(sides.first);
-    revive(sides.fresh);
     pass(MEETING_S * SECONDS);
-    if (sides_write(sides.old, sides.third, 2) != 0) {
+    if (sides_write(2) != 0) {
         world_fail("scenario: both sides acknowledge after a power cut");
     }
     process_end(sides.old, DEATH_KILL);
-    apart_replace(sides.third);
+    while (nodes_apart() != 0) {
+        apart_replace(other_than(~nodes_apart()));
+    }
+}
+
+/* As sides_make, but the side that is cut off keeps its leader and writes nothing. */
+static struct sides idle_sides_make(void)
+{
+    struct process *third = begin_without_snapshots();
+    struct process *first = other_than(bit(third));
+    struct process *fresh = other_than(bit(third) | bit(first));
+    pay_one(third);
+    clients_finish();
+    pass(WAIT_S * SECONDS); /* until the holds have expired */
+    struct process *old = joins_replace_machine(fresh);
+    only_among(ALL & ~bit(fresh));
+    pair_cut(first, old, true);
+    pass(3 * SECONDS);
+    third->dials_old = true;
+    wire_process_up(third);
+    revive(old);
+    pass(3 * SECONDS);
+    third->is_apart = true;
+    sides_cut();
+    sides_proceed(third);
+    return (struct sides){first, fresh, third, old};
+}
+
+/*
+ * The first node finds the third left behind, and its machine is suspended. The third only lagged,
+ * and commits a payment with the new node, which loses it. The old finding must not end the wait.
+ */
+void forks_stale_witness(struct dice *dice)
+{
+    const struct sides sides = idle_sides_make();
+    pass(2 * SECONDS);
+    pair_cut(sides.first, sides.third, false);
+    for (uint32_t turn = 0; !fence_is_left_behind(sides.first->node, sides.third->raft_id);
+         turn++) {
+        if (turn == WAIT_S * TURNS_PER_S) {
+            world_fail("scenario: node %u is never left behind", sides.third->id);
+        }
+        pass(TURN_MS * MILLISECONDS);
+    }
+    pass(dice_below(dice, 1000) * MILLISECONDS);
+    process_sleep(sides.first, 3 * SECONDS * WAIT_S);
+    process_end(sides.old, DEATH_KILL);
+    stop_cleanly(sides.third);
+    sides.third->is_apart = sides.third->dials_old = false;
+    only_among(ALL & ~bit(sides.first));
+    revive(sides.third);
+    pass(MEETING_S * SECONDS);
+    pay_one(leader_of(ALL & ~bit(sides.first)));
+    const uint64_t written = ledger_written(sides.fresh->node->ledger).index;
+    kill_one(sides.third);
+    kill_one(sides.fresh);
+    disk_cut(&sides.fresh->disk, written);
+    sides.fresh->rotten = true;
+    tails_tear(sides.fresh);
+    wire_heal();
+    revive(sides.fresh);
+    pass(3 * SECONDS);
+    process_resume(sides.first);
+    pass(MEETING_S * SECONDS);
+    if (process_leader() != NULL) {
+        world_fail("scenario: an old finding ends the wait for node %u", sides.third->id);
+    }
+    revive(sides.third);
+    pay_one(leader_of(ALL));
 }
 
 /* Any of the links between the sides heal. */
@@ -308,14 +414,14 @@ void forks_split_site(struct dice *dice)
     pair_cut(old, third, false);
     const uint32_t idle_s = (uint32_t)dice_below(dice, 2) * (MEETING_S - 1);
     pay_for(first, idle_s);
-    (void)sides_write(old, third, MEETING_S - 1 - idle_s);
-    if (sides_write(old, third, 2) != 0) {
+    (void)sides_write(MEETING_S - 1 - idle_s);
+    if (sides_write(2) != 0) {
         world_fail("scenario: both sides acknowledge %d s after they met", MEETING_S);
     }
     wire_heal();
     revive(old); /* as Kubernetes does after any exit */
     revive(third);
-    if (sides_write(old, third, MEETING_S) != 0) {
+    if (sides_write(MEETING_S) != 0) {
         world_fail("scenario: both sides acknowledge after a restart");
     }
     process_end(old, DEATH_KILL);

@@ -93,11 +93,10 @@ void joins_replace(struct process *process)
 
 struct process *joins_replace_machine(struct process *process)
 {
-    assert(processes_count == OLD_MACHINE);
     process_end(process, DEATH_KILL);
-    struct process *old = &processes[OLD_MACHINE];
+    struct process *old = &processes[processes_count];
     *old = (struct process){.id = process->id,
-                            .place = OLD_MACHINE,
+                            .place = processes_count,
                             .slow = process->slow,
                             .clock = process->clock,
                             .config = process->config,

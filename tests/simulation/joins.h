@@ -23,7 +23,7 @@ bool joins_removed(const struct process *process);
 /* The process ends, and starts on an empty disk as `payledgerd join` makes it. */
 void joins_replace(struct process *process);
 
-/* The same, but the old disk goes into the machine at OLD_MACHINE, which is apart and down. */
+/* The same, but the old disk goes into a further machine, which is apart and down. */
 struct process *joins_replace_machine(struct process *process);
 
 /* The leader is asked to remove these two, and afterwards to add them with new disks. */

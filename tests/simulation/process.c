@@ -582,7 +582,7 @@ static void process_make(struct process *process, const char *root, uint32_t cou
 
 void processes_make(const char *root, uint32_t count)
 {
-    assert(count >= 1 && count <= PROCESSES_MAX);
+    assert(count >= 1 && count < PROCESSES_MAX);
     processes_count = count;
     for (uint32_t i = 0; i < count; i++) {
         processes[i].place = i;

@@ -13,9 +13,8 @@
 
 #include <setjmp.h>
 
-enum { PROCESSES_MAX = 5 };
-/* In a cluster of three, the place of a replaced machine that can run beside its successor. */
-enum { OLD_MACHINE = 3 };
+/* The place after the last node is for a replaced machine that can run beside its successor. */
+enum { PROCESSES_MAX = 6 };
 
 /* How a process ends. */
 enum death {

@@ -180,6 +180,102 @@ static void two_quorums_of_different_eras_differ_even_when_idle(void **state)
     node->term = TERM;
     fence_tick(node, rig->now_ns);
     assert_false(admits(node, forced));
+    forced.pays = false;
+    assert_false(admits(node, forced));
+    forced.committed.term = TERM; /* nobody has followed its `proceed` */
+    assert_true(admits(node, forced));
+}
+
+static void hear(struct node *node, uint32_t id, struct link_history report)
+{
+    report.raft_id = id;
+    (void)fence_passes(node, node_peer(node, id),
+                       &(struct link_item){.kind = LINK_HISTORY, .history = report});
+}
+
+static struct link_history report_for(struct node_rig *rig, uint32_t id)
+{
+    struct link_item item;
+    fence_send(&rig->node, node_peer(&rig->node, id));
+    assert_true(node_rig_sent(rig, id, &item));
+    return item.history;
+}
+
+/* Moves this log to the next era. Returns the report of a peer that still pays in the first. */
+static struct link_history era_leave(struct node *node)
+{
+    node->consensus->raft->trail.records[0].term = TERM + RAFT_FORCED_TERMS;
+    struct link_history report = at(node, 15);
+    report.pays = true;
+    report.match = HISTORY_OTHER;
+    return report;
+}
+
+static bool is_left_behind(struct node *node, uint32_t sender, struct link_history report)
+{
+    hear(node, sender, report);
+    return fence_is_left_behind(node, 3);
+}
+
+static void a_peer_is_left_behind_while_it_goes_on_in_an_earlier_era(void **state)
+{
+    struct node_rig *rig = *state;
+    struct node *node = &rig->node;
+    const struct link_history paying = era_leave(node);
+    struct link_history others[] = {paying, paying, paying, paying};
+    others[0].pays = false;
+    others[1].match = HISTORY_SAME;
+    others[2].term += RAFT_FORCED_TERMS;
+    others[3].term = others[3].end.term = TERM + RAFT_FORCED_TERMS;
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        assert_true(is_left_behind(node, 3, paying));
+        assert_false(is_left_behind(node, 3, others[i]));
+    }
+    others[0].match = HISTORY_FORKED;
+    assert_true(is_left_behind(node, 3, others[0]));
+    assert_false(fence_is_left_behind(node, 2));
+    assert_false(fence_is_left_behind(node, 0));
+    rig->now_ns += PEER_SILENT_MS * UINT64_C(1000000);
+    assert_false(fence_is_left_behind(node, 3));
+}
+
+static void a_witness_needs_this_history_and_era(void **state)
+{
+    struct node_rig *rig = *state;
+    struct node *node = &rig->node;
+    (void)era_leave(node);
+    struct link_history witness = at(node, APPLIED);
+    witness.term = witness.end.term = TERM + RAFT_FORCED_TERMS;
+    witness.left_behind[1] = 3;
+    struct link_history others[] = {witness, witness, witness, witness};
+    others[0].match = HISTORY_OTHER;
+    others[1].echo = 0; /* it has not heard this process */
+    others[2].end.term -= RAFT_FORCED_TERMS;
+    others[3].end.term += RAFT_FORCED_TERMS;
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        assert_false(is_left_behind(node, 2, others[i]));
+        assert_true(is_left_behind(node, 2, witness));
+    }
+    rig->now_ns += PEER_SILENT_MS * UINT64_C(1000000);
+    assert_false(fence_is_left_behind(node, 3));
+}
+
+static void a_witness_asks_again_after_each_restart_of_a_peer(void **state)
+{
+    struct node_rig *rig = *state;
+    struct node *node = &rig->node;
+    struct link_history paying = era_leave(node);
+    for (uint32_t starts = 0; starts < 2; starts++) {
+        hear(node, 2, at(node, APPLIED));
+        hear(node, 3, paying); /* it may have been on its way for long */
+        assert_int_equal(report_for(rig, 2).left_behind[1], 0);
+        paying.echo = report_for(rig, 3).ticket;
+        hear(node, 3, paying);
+        assert_int_equal(report_for(rig, 2).left_behind[1], 3);
+    }
+    const struct link_item earlier_release = {.kind = LINK_LOG, .log.run = UINT64_MAX};
+    assert_true(fence_passes(node, node_peer(node, 2), &earlier_release));
+    assert_int_equal(report_for(rig, 3).ticket, paying.echo);
 }
 
 static void a_report_names_the_entry_where_raft_would_join_the_logs(void **state)
@@ -252,6 +348,9 @@ int main(void)
         TEST(a_leader_or_a_later_log_must_have_what_is_committed),
         TEST(each_broken_link_needs_a_new_comparison),
         TEST(two_quorums_of_different_eras_differ_even_when_idle),
+        TEST(a_peer_is_left_behind_while_it_goes_on_in_an_earlier_era),
+        TEST(a_witness_needs_this_history_and_era),
+        TEST(a_witness_asks_again_after_each_restart_of_a_peer),
         TEST(a_report_names_the_entry_where_raft_would_join_the_logs),
         TEST(a_sole_voter_ignores_only_a_history_from_before_its_shrink),
         TEST(a_node_that_repairs_itself_avoids_a_quorum_of_an_earlier_era),
