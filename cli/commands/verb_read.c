@@ -241,6 +241,9 @@ static void status_node(struct table *table, const struct value *node)
 /* Says so where every node could go to a higher level than the ledger's. */
 static void status_level(const struct console *console, const struct value *status)
 {
+    if (!member_boolean(status, "ready")) {
+        return; /* its ledger may lack the cluster's level */
+    }
     int64_t known = INT64_MAX;
     bool used = false;
     struct text version = {0};
@@ -343,16 +346,10 @@ static bool status_problems(const struct console *console, const struct value *s
     return failed;
 }
 
-/* The problem that is the summary has no line of its own, so its link ends the output. */
 static void status_runbook(const struct console *console, const struct value *status)
 {
-    for (const struct value *problem = value_first(member(status, "problems")); problem != NULL;
-         problem = value_next(problem)) {
-        if (text_equal(member_text(problem, "text"), member_text(status, "summary"))) {
-            const struct text help = member_text(problem, "help");
-            (void)fprintf(console->out, "what to do: %.*s\n", (int)help.size, help.data);
-            return;
-        }
+    if (!member_boolean(status, "payments_accepted")) {
+        (void)fputs("what to do: docs/operations/recovery.md#choose-a-runbook\n", console->out);
     }
 }
 

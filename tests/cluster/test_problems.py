@@ -1,5 +1,6 @@
 """What every node says of the cluster: one sentence, and the problems."""
 import asyncio
+import os
 
 from api_keys import close, new_user
 from cluster import free_ports, wait_until
@@ -78,6 +79,26 @@ async def without_a_majority_payments_have_stopped(run):
     done = await asyncio.to_thread(pay_tool, cluster, "status", node=left, status=REFUSED)
     assert done.stdout.startswith("Payments have stopped."), done.stdout
     assert done.stdout.endswith(": docs/operations/recovery.md#choose-a-runbook\n"), done.stdout
+
+
+@case(60)
+async def an_empty_node_recommends_the_runbook_and_no_upgrade(run):
+    cluster = await run.started(nodes=3)
+    pay_tool(cluster, "currency", "create", "EUR", "2")
+    await cluster.wait_equal()
+    await cluster.lead(1)
+    cluster.kill(1, 2)
+    for number in (1, 2):
+        os.rename(cluster.data_dir(number), cluster.data_dir(number) + ".lost")
+        cluster.daemon("join", "--config", cluster.config, "--node", str(number), check=True)
+    cluster.start(1, 2)
+
+    async def hears_all():
+        status = await cluster.status(1)
+        return not status["leader"] and all(node["reachable"] for node in status["nodes"])
+    await wait_until("the empty node to hear its peers", 20, hears_all)
+    said = pay_tool(cluster, "status", node=1, status=REFUSED).stdout
+    assert "cluster upgrade" not in said and "what to do: docs/" in said, said
 
 
 @case(60)
