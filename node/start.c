@@ -73,6 +73,12 @@ static enum exit_status ledger_start(struct start *start)
         log_error(PART, "%s: %s", options.path, strerror(errno));
         return EXIT_DISK;
     }
+    /* A kill leaves the last commit unflushed. A log repair must be able to rely on it. */
+    status = ledger_flush(node->ledger);
+    if (status != STATUS_OK) {
+        log_error(PART, "cannot flush %s: %s", options.path, status_text(status));
+        return EXIT_DISK;
+    }
     node->opened_index = ledger_written(node->ledger).index;
     fault_log_index(damage_opened_index(node));
     damage_check(node, start->is_offered, opening_ms);

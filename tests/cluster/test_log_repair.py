@@ -8,6 +8,7 @@ from book import posted
 from client import payment
 from cluster import wait_until
 from harness import case
+from preload import preloaded
 from raft_files import (SECTOR, Ledger, batches, closed_segments, flip, newest_snapshot,
                         open_segment, overwrite, raft_dir)
 from releases import release_build
@@ -32,18 +33,21 @@ async def closed_segments_are_repaired_at_a_common_restart(run):
     assert all(REPAIRED in cluster.log_text(number) for number in cluster.nodes)
 
 
+async def ledger_written(cluster, number):
+    async def written():  # a backup is complete only when the ledger's file has everything
+        done = cluster.daemon("backup", "--config", cluster.config, "--node", str(number), "--to",
+                              os.path.join(cluster.dir, f"backup{number}"))
+        return done.returncode == 0
+    await wait_until("the ledger's file to have the payments", 20, written)
+
+
 @case(60)
 async def open_segments_are_repaired_after_a_crash(run):
     """Each node has entries behind the damage that only its log holds."""
     ledger = await Ledger.start(run, 20)
     cluster = ledger.cluster
-
-    async def written():  # a backup is complete only when the ledger's file has everything
-        done = cluster.daemon("backup", "--config", cluster.config, "--node", str(number), "--to",
-                              os.path.join(cluster.dir, f"backup{number}"))
-        return done.returncode == 0
     for number in cluster.nodes:
-        await wait_until("the ledger's file to have the payments", 20, written)
+        await ledger_written(cluster, number)
     await ledger.pay(3)
     cluster.kill(*cluster.nodes)
     one, two, three = (open_segment(cluster, number) for number in cluster.nodes)
@@ -53,6 +57,34 @@ async def open_segments_are_repaired_after_a_crash(run):
     cluster.start()
     await ledger.check()
     assert all(REPAIRED in cluster.log_text(number) for number in cluster.nodes)
+
+
+@case(60, sanitized=False)
+async def a_repair_survives_a_power_cut(run):
+    """A kill leaves the ledger's last commit unflushed, and the repair's snapshot relies on it.
+    Node 3 lacks those payments, and node 2 stays away."""
+    ledger = await Ledger.start(run)
+    cluster = ledger.cluster
+    await ledger.stop(3, 1)
+    images, pins = pathlib.Path(cluster.dir, "flushed"), pathlib.Path(cluster.dir, "pins")
+    images.mkdir()
+    pins.mkdir()
+    file = pathlib.Path(cluster.data_dir(1), "ledger/data.mdb")
+    on_disk = images / str(file.stat().st_ino)  # flushed.c renews it at each flush
+    on_disk.write_bytes(file.read_bytes())
+    cluster.start(1)
+    await ledger.pay(5)
+    await ledger_written(cluster, 1)
+    cluster.kill(1, 2)
+    segment = closed_segments(cluster, 1)[1]
+    flip(segment, batches(segment)[4][1] + 20)
+    cluster.start(1, env={"LD_PRELOAD": preloaded(run, cluster, "jepsen/tools/flushed.c"),
+                          "JEPSEN_FLUSHED": str(images), "JEPSEN_PINS": str(pins)})
+    await ledger.logged(1, REPAIRED)
+    cluster.kill(1)
+    file.write_bytes(on_disk.read_bytes())
+    cluster.start(1, 3)
+    await ledger.check()
 
 
 @case(60, real_timeouts=False)
