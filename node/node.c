@@ -182,7 +182,7 @@ static void on_tick(uv_timer_t *handle)
     footprint_tick(node, now_ns);
     backup_service_tick(node, now_ns);
     config_watch_tick(node, now_ns);
-    fault_log_index(ledger_thread_logged(node->ledger_thread));
+    fault_log_index(ledger_thread_logged(node->ledger_thread, node->opened_index));
     round_end(node);
 }
 

@@ -301,9 +301,12 @@ struct position ledger_thread_position(struct ledger_thread *thread)
     return position;
 }
 
-uint64_t ledger_thread_logged(struct ledger_thread *thread)
+uint64_t ledger_thread_logged(struct ledger_thread *thread, uint64_t opened_index)
 {
     const uint64_t applied = ledger_thread_position(thread).index;
+    if (applied == opened_index) {
+        return 0;
+    }
     const uint64_t stored = atomic_load(&thread->stored);
     return applied < stored ? applied : stored;
 }

@@ -141,8 +141,11 @@ bool ledger_thread_has_work(const struct ledger_thread *thread);
 /* The applied position as of the last piece of work. */
 struct position ledger_thread_position(struct ledger_thread *thread);
 
-/* Up to this raft index everything is applied, and raft has it on the node's own disk. */
-uint64_t ledger_thread_logged(struct ledger_thread *thread);
+/*
+ * Up to this raft index everything is applied, and raft has it on the node's own disk. 0 while the
+ * ledger is where it was opened: behind a transferred ledger, the log may have uncommitted entries.
+ */
+uint64_t ledger_thread_logged(struct ledger_thread *thread, uint64_t opened_index);
 
 /* Bytes of entries waiting to be applied. */
 uint64_t ledger_thread_apply_bytes(const struct ledger_thread *thread);

@@ -61,7 +61,7 @@ void damage_log_note(struct node *node)
 {
     uint64_t index = damage_opened_index(node);
     if (node->ledger_thread != NULL) {
-        const uint64_t logged = ledger_thread_logged(node->ledger_thread);
+        const uint64_t logged = ledger_thread_logged(node->ledger_thread, node->opened_index);
         index = logged > index ? logged : index;
     }
     log_index_note(node, index);

@@ -92,6 +92,21 @@ static void what_came_from_the_log_since_the_start_must_be_there(void **state)
     assert_int_equal(log_index, 4);
 }
 
+/* The log may end with entries of a deposed leader, which were never committed. */
+static void a_log_behind_a_copied_ledger_does_not_count_as_applied(void **state)
+{
+    struct node_rig *rig = *state;
+    char output[1024];
+    make_currency_durable(rig);
+    rig->node.opened_index = 4;
+    check_ok(datadir_copy_index_write(rig->node.dir, 4));
+    ledger_thread_stored(rig->node.ledger_thread, 3);
+    assert_int_equal(child_run(give_up, rig, output, sizeof(output)), RESTARTED);
+    uint64_t log_index = 99;
+    check_ok(datadir_log_index_read(rig->node.dir, &log_index));
+    assert_int_equal(log_index, 0);
+}
+
 static void alone_it_stops(void **state)
 {
     struct node_rig *rig = *state;
@@ -356,6 +371,7 @@ int main(int argc, char **argv)
         TEST(with_peers_the_state_is_fetched),
         TEST(what_was_copied_need_not_be_in_the_log),
         TEST(what_came_from_the_log_since_the_start_must_be_there),
+        TEST(a_log_behind_a_copied_ledger_does_not_count_as_applied),
         TEST(alone_it_stops),
         TEST(alone_it_goes_on_if_the_journal_gives_the_same_rows),
         TEST(alone_it_stops_if_the_journal_gives_other_rows),
