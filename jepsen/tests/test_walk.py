@@ -10,10 +10,11 @@ import sys
 import tempfile
 import unittest
 import uuid
+from unittest import mock
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from jepsen.walk import batch, checks, disk, files, plan  # noqa: E402
+from jepsen.walk import batch, checks, disk, files, plan, runbooks  # noqa: E402
 from jepsen.walk.checks import Ack, Failure, Fault  # noqa: E402
 
 FIRST, SECOND, THIRD = (str(uuid.UUID(int=number << 100)) for number in (1, 2, 3))
@@ -30,6 +31,19 @@ def verdict(events, ack=ACK, fault=None, confirmed=False, forced=()):
         return checks.safety(events, [ack], [fault] if fault else [], LEADERS, confirmed, forced)
     except Failure as failure:
         return failure.kind
+
+
+class Removal(unittest.IsolatedAsyncioTestCase):
+    async def test_it_is_repeated_only_after_a_later_accepted_loss(self):
+        for time, absent, voters, repeats in ((6, {4}, {2, 3}, 1), (4, {4}, {2, 3}, 0),
+                                              (6, set(), {2, 3}, 0), (6, {4}, {2}, 0)):
+            member = mock.AsyncMock()
+            operator = runbooks.Operator(mock.MagicMock(
+                nodes=[member], present=list, losses=[checks.Loss("forced vote", time, absent)]))
+            operator.removal = (5, [mock.Mock(number=1), mock.Mock(number=3)])
+            await operator.repeat_lost_removal(voters)
+            self.assertEqual(member.result.await_args_list,
+                             [mock.call("cluster.remove", {"nodes": [3]})] * repeats)
 
 
 class Safety(unittest.TestCase):

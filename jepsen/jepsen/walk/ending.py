@@ -172,6 +172,8 @@ class Ending:
         for node in set(world.stranded) & set(world.nodes) - set(world.moving):
             world.replace(node)
         status, size = await world.leader().result("cluster.status"), len(world.nodes)
+        await self.operator.repeat_lost_removal(
+            {row["id"] for row in status.get("nodes", ()) if row.get("votes")})
         if self.operator.tasks or (status.get("members"), status.get("spare")) != (size, size // 2):
             return False
         replies = await asyncio.gather(*(node.result("ledger.digest", {"at": ack.seq})

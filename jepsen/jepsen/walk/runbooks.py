@@ -23,6 +23,7 @@ class Operator:
         self.rng = random.Random(f"operator {world.plan.seed}")
         self.tasks: dict[asyncio.Task[None], str] = {}
         self.change: asyncio.Task[None] | None = None  # of members or addresses: one at a time
+        self.removal: tuple[float, list[Machine]] = (0, [])  # the last one: its start and nodes
 
     def _begin(self, name: str, steps: Coroutine[None, None, None]) -> asyncio.Task[None]:
         self.world.counts[name] += 1
@@ -92,6 +93,7 @@ class Operator:
     async def _shrink(self, leaving: list[Machine]) -> None:
         world = self.world
         world.leaving.update(leaving)
+        self.removal = (world.now(), leaving)
         await self._order("cluster.remove", leaving)
         for node in leaving:
             world.retire(node, may_run=self.rng.random() < 0.7)
@@ -101,6 +103,15 @@ class Operator:
             world.counts["revoke"] += 1
             world.site.revoke(leaving)
             await self._distribute()
+
+    async def repeat_lost_removal(self, voters: set[int]) -> None:
+        """A vote without a leader loses a removal that only absent nodes and lost disks had."""
+        world, (since, leaving) = self.world, self.removal
+        back = [node for node in leaving if node.number in voters and node not in world.nodes]
+        if back and any(loss.kind == "forced vote" and loss.absent and loss.time > since
+                        for loss in world.losses):
+            world.counts["repeated removal"] += 1
+            await self._ask("cluster.remove", back)
 
     def replace(self, node: Machine, new_address: bool, keeps_running: bool = False) -> None:
         new_address = new_address and not self.is_changing()
