@@ -3,6 +3,7 @@ names each payment for which it does not."""
 import asyncio
 import collections
 import datetime
+import json
 import os
 import random
 import re
@@ -299,6 +300,19 @@ async def own_approver(node):
     return await node.connect(f"user:{key_of('checker')}@")
 
 
+async def reapply_changes(node, notes, now):
+    """Credit that has expired in the cluster gets no new expiry, as the runbook says."""
+    for line in re.findall("after the payments: (.*)", notes):
+        method, params = map(json.loads(line).get, ("method", "params"))
+        moves = method == "account.update" and "expires_at" in params
+        reply = await node.client.reply("account.get", {"id": params["id"]}) if moves else {}
+        if "result" in reply and time_of(reply["result"]["expires_at"]) < now:
+            reply = await node.client.reply(method, params)
+            assert "not expired yet" in str(reply.get("error")) or reply["result"]["replayed"]
+        else:
+            await node.send(line)
+
+
 async def random_recovery(node, seed):
     """Returns how many posted payments were lost, and whether all of them came back."""
     model = subprocess.run([node.run.binary("payledger-history"), node.folder], check=True,
@@ -319,7 +333,7 @@ async def random_recovery(node, seed):
     assert lost <= set(node.differences())
     found = node.missing()
     if seed % 5 < 2:  # the lost changes come first, so they are in the way
-        await node.send("\n".join(re.findall("after the payments: (.*)", found.stderr)))
+        await reapply_changes(node, found.stderr, now)
         found = node.missing()
     assert found.returncode == (DATA_STATUS if lapsed or "began with at 0" in found.stderr else 0)
     for _ in range(2):
@@ -370,8 +384,8 @@ async def recover_histories(run, count, *fixed_seeds):
 @case(120, sanitized=False)
 async def random_histories_come_back_from_a_random_cut(run):
     # In the first history, a hold that cannot come back lowers no balance, so it reserves nothing.
-    # In the second, such a hold was also lowered.
-    await recover_histories(run, run.rounds(4, 32), 436738735, 787040946)
+    # In the second, such a hold was also lowered. The third has lost an extension of credit.
+    await recover_histories(run, run.rounds(4, 32), 436738735, 787040946, 426763666)
 
 
 # Each test has its own random seeds. One test for all of them would take too long.
