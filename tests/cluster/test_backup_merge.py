@@ -249,8 +249,9 @@ async def programs_that_listed_the_deleted_files_end_with_a_whole_backup(run):
     async def interrupted(command, first):
         """Stops the command at its first look at that file, while covered files are deleted."""
         log.write_text("")
-        with subprocess.Popen([require_program("strace", "strace"), "-fo", log, "-P", first, "-e",
-                               "inject=openat:signal=STOP:when=1", *command], text=True,
+        with subprocess.Popen([require_program("strace", "strace"), "-fo", log, "-P", first,
+                               "-E", "LSAN_OPTIONS=detect_leaks=0",  # it fails in a traced process
+                               "-e", "inject=openat:signal=STOP:when=1", *command], text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               start_new_session=True) as process:
             async def stopped():
