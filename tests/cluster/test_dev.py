@@ -167,7 +167,10 @@ async def a_port_in_use_is_reported_and_leaves_nothing(run):
     with socket.create_server(("127.0.0.1", 0)) as taken:
         address = f"127.0.0.1:{taken.getsockname()[1]}"
         async with dev(run, "--listen", address) as node:
-            assert address.encode() in await node.process.stderr.readline()
+            line = await node.process.stderr.readline()
+            if b"PAYLEDGER_MUTANTS" in line:  # the sanitized build begins with that warning
+                line = await node.process.stderr.readline()
+            assert address.encode() in line, line
             node.process.terminate()
             await node.ended()
 
