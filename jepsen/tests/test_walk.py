@@ -14,7 +14,7 @@ from unittest import mock
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from jepsen.walk import batch, checks, disk, files, plan, runbooks  # noqa: E402
+from jepsen.walk import batch, checks, disk, ending, files, plan, runbooks  # noqa: E402
 from jepsen.walk.checks import Ack, Failure, Fault  # noqa: E402
 
 FIRST, SECOND, THIRD = (str(uuid.UUID(int=number << 100)) for number in (1, 2, 3))
@@ -44,6 +44,20 @@ class Removal(unittest.IsolatedAsyncioTestCase):
             await operator.repeat_lost_removal(voters)
             self.assertEqual(member.result.await_args_list,
                              [mock.call("cluster.remove", {"nodes": [3]})] * repeats)
+
+    async def test_its_machines_are_stopped_only_without_a_quorum_of_intact_voters(self):
+        for size, kind, absent, proceeds, stops in (
+                (3, "corrupt-log", {3}, 4, 1), (3, "corrupt-log", {3}, 3, 0),
+                (5, "corrupt-log", {3}, 4, 0), (3, "corrupt-log", {2}, 4, 0),
+                (3, "corrupt-log", set(), 4, 0), (3, "dropped-writes", {3}, 4, 0)):
+            nodes = [mock.Mock(number=number) for number in range(1, size + 1)]
+            world = mock.MagicMock(nodes=nodes, core=nodes, successor={"replaced": nodes[0]}.get)
+            world.revived.return_value = ["replaced", "removed"]
+            world.unrepaired.return_value = [Fault(2, kind, 1.0)]
+            end = ending.Ending(world, None, None, None)
+            for _ in range(proceeds):
+                end._after_proceed(absent)
+            self.assertEqual(world.shut_down.call_args_list, [mock.call(["removed"])] * stops)
 
 
 class Safety(unittest.TestCase):

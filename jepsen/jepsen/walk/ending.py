@@ -16,6 +16,7 @@ from .world import PATIENCE_S, World
 OPERATOR_S = SHORT_WAIT_S + 2  # a short wait expires before the operator ends it
 SILENT_S = 30  # a report of committed entries can delay an election by 20 s
 NO_QUORUM_S = 20  # a status that has a command for a lost quorum names it by then
+PROCEEDS_BESIDE_REMOVED = 3  # the command must be safe even if the operator skips a step
 
 
 class Ending:
@@ -23,6 +24,7 @@ class Ending:
         self.world, self.payer, self.backups, self.operator = world, payer, backups, operator
         self.help_at = 0.0  # when the operator next looks at a cluster that does not pay
         self.helped_at = 0.0
+        self.proceeds = 0  # accepted in this phase
         self.needs_restore = False
         self.electing_since: dict[Machine, float] = {}
 
@@ -30,6 +32,7 @@ class Ending:
         self.world.note(f"END: {text}")
         self.help_at = self.world.now() + OPERATOR_S
         self.helped_at = self.world.unstarved_s
+        self.proceeds = 0
         self.electing_since = {}
 
     async def run(self) -> None:
@@ -123,11 +126,24 @@ class Ending:
         await self._require_named_waits(await self._statuses())
         if copies := self.operator.unconfirmed():
             self.operator.confirm_late(copies[0])
-        elif not await self.operator.proceed(
+        elif await self.operator.proceed(
                 lambda problem, without: self._may_proceed(problem, without, absent)):
+            self._after_proceed(absent)
+        else:
             self.help_at = world.now() + 1
             return
         self.help_at, self.helped_at = world.now() + OPERATOR_S, world.unstarved_s
+
+    def _after_proceed(self, absent: set[int]) -> None:
+        """The runbook says to stop removed machines. A quorum of intact voters must pay anyway."""
+        world = self.world
+        self.proceeds += 1
+        removed = [one for one in world.revived() if world.successor(one) not in world.nodes]
+        corrupt = {fault.node for fault in world.unrepaired() if fault.kind == "corrupt-log"}
+        if self.proceeds > PROCEEDS_BESIDE_REMOVED and removed and absent and corrupt and \
+                checks.may_lack_quorum(self._possible_voters(), absent | corrupt):
+            world.counts["removed machines stopped"] += 1
+            world.shut_down(removed)
 
     def _has_no_way_on(self, absent: set[int]) -> bool:
         """Whether no quorum of intact voters may be left, and no status names a command."""
