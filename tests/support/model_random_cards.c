@@ -374,7 +374,7 @@ static struct model_command rate_draw(struct model_world *world)
     struct model_change *change = &command.change;
     change->has_rate = true;
     change->rate = model_below(world, 4);
-    if (model_one_in(world, 4)) {
+    if (model_one_in(world, 4) || !world->model.users.users[parent].exists) {
         change->user = parent;
         change->has_may = true;
         change->may = model_card_user(parent).change.may | (model_one_in(world, 4) ? 0 : MAY_RATE);
