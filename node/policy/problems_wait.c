@@ -184,8 +184,8 @@ void problems_wait_show(struct cluster_status *status)
             (void)snprintf(status->summary, sizeof(status->summary),
                            "Payments have stopped. N%s.%s%s%s", text + 1,
                            loss[0] != '\0' ? " " : "", loss,
-                           lacks_vote ? " Before you go on without a node, stop every node that is "
-                                        "only cut off."
+                           lacks_vote ? " Before you go on without a node, stop every node that "
+                                        "was removed or is only cut off."
                                       : "");
             return;
         }

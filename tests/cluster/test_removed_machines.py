@@ -38,6 +38,7 @@ async def node_1_waits_beside_removed_machines(run):
     cluster.start(1, 2)
     await ledger.logged(1, "no leader for 10 s")
     assert await reported_wait(cluster, 1, "vote_withheld", 3) == 1
+    assert "stop every node that was removed" in (await cluster.status(1))["summary"]
     return ledger
 
 

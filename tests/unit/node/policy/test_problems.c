@@ -156,7 +156,7 @@ static void a_wait_never_overstates_what_survives(void **state)
     expect_survivor("up to seq 11 ");
     status.nodes[0].report.ledger_ms = 0; /* an older release */
     expect_survivor("(time unknown)");
-    expect_survivor("only cut off.");
+    expect_survivor("was removed or is only cut off.");
 }
 
 static void the_turn_of_a_second_is_no_lag(void **state)
