@@ -399,7 +399,7 @@ static void test_works_the_same_over_tls(void **state)
     struct rig *rig = rig_open();
     rig_use_tls(rig, dir);
     rig->node.currencies = 2000;
-    rig->times.open_ms = 300;
+    rig->times.open_ms = REPLY_MS / 2;
     rig_start(rig);
     struct peer peer;
     peer_open_websocket(&peer, rig->port, rig->client_tls);
