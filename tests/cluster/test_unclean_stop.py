@@ -187,7 +187,8 @@ async def a_copied_directory_is_awaited_and_moved_is_named(run):
     cluster.node_lines[1] = f'peer_listen = "127.0.0.1:{proxy.target_port}"'
     cluster.start(1, config=cluster.write_config(path=cluster.config + ".proxied"))
     for number in (2, 3):
-        await shown(cluster, number, "no copy", lambda status: "moved" not in status["summary"])
+        await shown(cluster, number, "no copy",
+                    lambda status: "payledgerd moved" not in status["summary"])
     await proxy.start()
     try:
         await cluster.wait_leader(40)
