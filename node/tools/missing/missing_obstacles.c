@@ -24,9 +24,10 @@ struct name {
 struct terms {
     struct name name;
     bool is_changed; /* in either history */
-    bool is_asked;   /* the next four fields are the cluster's, or else those of the opening */
+    bool is_asked;   /* the next five fields are the cluster's, or else those of the opening */
     char tier[TIER_BYTES_MAX + 1];
     bool debit_normal;
+    bool expires;  /* such an account can have no overdraft */
     uint8_t state; /* enum account_state */
     u128 overdraft;
     u128 overdraft_old; /* the highest that the lost payments had so far */
@@ -203,6 +204,7 @@ bool obstacles_note(struct obstacles *obstacles, const struct command *command)
         terms = terms_find(obstacles, open->id, true);
         if (terms != NULL) {
             terms->debit_normal = open->debit_normal;
+            terms->expires = open->has_expires_at;
             tier_take(terms, open->tier);
             terms->overdraft = limit_of(&open->overdraft);
             terms->overdraft_old = terms->overdraft;
@@ -262,6 +264,7 @@ static void terms_ask(struct obstacles *obstacles, struct terms *terms)
     }
     const struct text state = missing_text(row, "state");
     terms->debit_normal = text_equal(missing_text(row, "normal"), TEXT("debit"));
+    terms->expires = value_member(row, "main") != NULL;
     terms->overdraft = missing_limit(row, "overdraft");
     tier_take(terms, missing_text(row, "tier"));
     terms->state = text_equal(state, text_of(account_state_names[ACCOUNT_FROZEN])) ? ACCOUNT_FROZEN
@@ -301,7 +304,7 @@ static void account_lift(struct passage *passage, struct text id, bool is_credit
     const bool pays = is_credit == terms->debit_normal;
     const bool opens = !terms->is_opened &&
                        (terms->state == ACCOUNT_CLOSED || (terms->state == ACCOUNT_FROZEN && pays));
-    const bool raises = pays && terms->overdraft_old > terms->overdraft &&
+    const bool raises = pays && !terms->expires && terms->overdraft_old > terms->overdraft &&
                         terms->overdraft_old > terms->overdraft_raised;
     if ((!opens && !raises) || !is_due(passage)) {
         return;
