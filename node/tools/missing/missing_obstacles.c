@@ -330,8 +330,8 @@ static u128 reserved_beyond(const struct decision *decision, const struct paymen
                             const struct payment *reserved, uint32_t first, bool debit_normal)
 {
     u128 sum = 0;
-    for (uint32_t side = first; side < (posted->force ? decision->sides_count : first + 1);
-         side++) {
+    const uint32_t end = payment_is_forced_capture(posted) ? decision->sides_count : first + 1;
+    for (uint32_t side = first; side < end; side++) {
         const bool pays = (side % 2 == 1) == debit_normal;
         if (pays && decision->sides[side].account == decision->sides[first].account) {
             sum += reserved->legs[side / 2].amount;
