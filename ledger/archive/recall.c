@@ -3,7 +3,10 @@
 #include "ledger/engine/internal.h"
 #include "ledger/model/record.h"
 #include "ledger/read/read.h"
+#include "ledger/read/read_wait.h"
 #include "ledger/rules/hold.h"
+
+#include <string.h>
 
 /* A request cannot say that its metadata is erased, so it is repeated without any. An update
  * still removes the text that it replaced. */
@@ -97,6 +100,8 @@ enum status ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
         if (payment->kind == KIND_HOLD) {
             hold->ends_ns =
                 payment->has_end ? payment->ends_ns : hold_ends_ns(payment, shown.outcome.time_ns);
+        } else if (payment->kind == KIND_CAPTURE) {
+            hold->original = payment->original;
         }
         for (uint32_t i = 0; payment->kind == KIND_HOLD && i < payment->legs_count; i++) {
             hold->has_captures = hold->has_captures || shown.taken[i] > 0;
@@ -105,5 +110,64 @@ enum status ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
                                    (shown.raised[i] | shown.excess[i]) != 0);
         }
     }
+    return store_referred(status);
+}
+
+/*
+ * Adds the capture at *next to `left`, or subtracts the refund, unless it is after `until`. Moves
+ * *next to the previous follower. *refund_seq: the newest refund of a capture, or 0.
+ */
+static enum status follower_count(struct store_txn *txn, uint64_t until, uint64_t *next,
+                                  uint64_t *refund_seq, u128 left[LEGS_MAX])
+{
+    struct record record;
+    struct command command;
+    struct followed followed = {0};
+    enum status status = store_followed(txn, *next, &followed);
+    if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
+        status = store_command(txn, *next, &record, &command);
+    }
+    if (status != STATUS_OK || command.kind != COMMAND_PAYMENT ||
+        record.decision.follower_before >= *next) {
+        return status != STATUS_OK ? status : STATUS_CORRUPT;
+    }
+    const struct payment *payment = &command.payment;
+    const bool counts = *next <= until && !payment_turned_down(followed.status);
+    for (uint32_t i = 0; counts && i < payment->legs_count; i++) {
+        /* Newer records come first, so the sum may wrap until the captures are added. */
+        left[i] += payment->kind == KIND_CAPTURE ? payment->legs[i].amount : 0;
+        left[i] -= payment->kind == KIND_REFUND ? payment->legs[i].amount : 0;
+    }
+    *refund_seq = payment->kind == KIND_CAPTURE ? followed.newest_seq : 0;
+    *next = record.decision.follower_before;
+    return STATUS_OK;
+}
+
+enum status ledger_recall_unrefunded(struct ledger *ledger, const struct uuid *hold, uint64_t seq,
+                                     u128 left[LEGS_MAX])
+{
+    struct store_txn *txn = NULL;
+    enum status status = store_read_begin(ledger->store, &txn);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    struct followed followed = {0};
+    uint64_t hold_seq = 0;
+    memset(left, 0, LEGS_MAX * sizeof(left[0]));
+    status = store_payment_seq(txn, hold, &hold_seq);
+    if (status == STATUS_OK) {
+        status = read_seq_now(txn, &hold_seq);
+    }
+    if (status == STATUS_OK) {
+        status = store_followed(txn, hold_seq, &followed);
+    }
+    for (uint64_t next = followed.newest_seq; status == STATUS_OK && next != 0;) {
+        uint64_t refund_seq = 0;
+        status = follower_count(txn, seq, &next, &refund_seq, left);
+        while (status == STATUS_OK && refund_seq != 0) {
+            status = follower_count(txn, seq, &refund_seq, &(uint64_t){0}, left);
+        }
+    }
+    store_read_end(txn);
     return store_referred(status);
 }

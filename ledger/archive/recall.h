@@ -27,18 +27,24 @@ enum status MUST_CHECK ledger_recall_later(struct ledger *ledger, uint64_t seq, 
  */
 void recall_if_seq_drop(struct command *command, uint64_t seq);
 
-/* A hold, or a payment that needed approval, at the end of the ledger. */
+/* A hold, a capture, or a payment that needed approval, at the end of the ledger. */
 struct hold_recalled {
     uint64_t seq;
     enum payment_status status;
     bool changed; /* it was raised, lowered, or captured with `keep` or `force` */
     bool has_captures;
-    bool outgrown;   /* it has use_expiring, and a leg that began at 0 has grown */
-    int64_t ends_ns; /* of a hold, with its extensions */
+    bool outgrown;        /* it has use_expiring, and a leg that began at 0 has grown */
+    int64_t ends_ns;      /* of a hold, with its extensions */
+    struct uuid original; /* of a capture: its hold; else nil */
 };
 
 /* Any thread. STATUS_CORRUPT, STATUS_IO. */
 enum status MUST_CHECK ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
                                           struct hold_recalled *hold);
+
+/* What a hold had captured and not refunded after `seq`, by leg. A refund that needed approval
+ * counts from its request, unless it was refused in the end. STATUS_CORRUPT, STATUS_IO. */
+enum status MUST_CHECK ledger_recall_unrefunded(struct ledger *ledger, const struct uuid *hold,
+                                                uint64_t seq, u128 left[LEGS_MAX]);
 
 #endif

@@ -386,7 +386,9 @@ async def random_histories_come_back_from_a_random_cut(run):
     # In the first history, a hold that cannot come back lowers no balance, so it reserves nothing.
     # In the second, such a hold was also lowered. The third has lost an extension of credit.
     # In the fourth, an approved forced payment passes through an expiring account.
-    await recover_histories(run, run.rounds(4, 32), 436738735, 787040946, 426763666, 426763668)
+    # The fifth refunds a capture with money from a lost one.
+    await recover_histories(run, run.rounds(4, 32), 436738735, 787040946, 426763666, 426763668,
+                            625602833)
 
 
 # Each test has its own random seeds. One test for all of them would take too long.

@@ -250,6 +250,16 @@ bool missing_recall_hold(struct missing *missing, const struct uuid *id, struct 
     return status == STATUS_OK;
 }
 
+bool missing_recall_unrefunded(struct missing *missing, const struct uuid *hold, uint64_t seq,
+                               u128 left[LEGS_MAX])
+{
+    const enum status status = ledger_recall_unrefunded(missing->ledger, hold, seq, left);
+    if (status != STATUS_OK) {
+        (void)fprintf(stderr, "payledgerd: %s: %s\n", missing->from, status_text(status));
+    }
+    return status == STATUS_OK;
+}
+
 /* Of the records between two, one that can be asked for, the nearest to the middle from there on
  * down, then up; *seq is 0 where none can. False: an error was told. */
 static bool probe_between(struct missing *missing, uint64_t low, uint64_t high, uint64_t *seq,

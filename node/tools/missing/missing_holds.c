@@ -200,12 +200,13 @@ bool detached_is_newest(const struct detached *detached, const struct uuid *id)
     return count > 0 && uuid_equal(&capture_at(detached, count - 1)->id, id);
 }
 
-/* The capture that the refund names, or with all_captures the first one of its hold. */
-static struct capture *capture_find(const struct detached *detached, const struct payment *refund)
+/* The capture with this id, or the first one of this hold. */
+static struct capture *capture_find(const struct detached *detached, const struct uuid *id,
+                                    bool is_hold)
 {
     for (size_t i = 0; i < captures_count(detached); i++) {
         struct capture *capture = capture_at(detached, i);
-        if (uuid_equal(refund->all_captures ? &capture->hold : &capture->id, &refund->original)) {
+        if (uuid_equal(is_hold ? &capture->hold : &capture->id, id)) {
             return capture;
         }
     }
@@ -257,11 +258,78 @@ static void part_take(struct charge *charge, const struct uuid *original, bool i
     charge->use(charge->data, charge->seq, &command);
 }
 
+/* Does the cluster have this refund in one piece, as after a client's retry? */
+static bool is_there_whole(const struct value *there, const struct payment *refund)
+{
+    struct uuid original;
+    u128 rest = 0;
+    for (uint32_t i = 0; i < refund->legs_count; i++) {
+        rest += refund->legs[i].amount;
+    }
+    for (const struct value *row = value_first(value_member(there, "legs")); row != NULL;
+         row = value_next(row)) {
+        const struct text digits = missing_text(row, "amount");
+        u128 amount = 0;
+        (void)u128_parse(digits.data, digits.size, &amount);
+        rest -= amount;
+    }
+    return rest == 0 && uuid_parse(missing_text(there, "original"), &original) &&
+           uuid_equal(&original, &refund->original);
+}
+
+/*
+ * A capture that stays with its hold may no longer cover its own refund: an earlier refund of the
+ * hold took that money, and a detached capture made up for it. Fills *attached with the part that
+ * it still covers, or leaves it untouched if nothing is to be split. The part is computed from the
+ * old ledger, so it is the same in every run. False: an error was printed.
+ */
+static bool attached_find(const struct detached *detached, struct missing *missing, uint64_t seq,
+                          const struct payment *refund, struct capture *attached)
+{
+    struct hold_recalled named;
+    if (!missing_recall_hold(missing, &refund->original, &named)) {
+        return false;
+    }
+    if (capture_find(detached, &named.original, true) == NULL) {
+        return true;
+    }
+    const struct value *there = NULL;
+    u128 unrefunded[LEGS_MAX];
+    if (!missing_recall_unrefunded(missing, &named.original, seq, unrefunded) ||
+        !missing_payment(missing, &refund->id, &there)) {
+        return false;
+    }
+    if (is_there_whole(there, refund)) {
+        return true;
+    }
+    *attached = (struct capture){.id = refund->original, .hold = named.original};
+    for (uint32_t leg = 0; leg < refund->legs_count; leg++) {
+        u128 left = unrefunded[leg] + refund->legs[leg].amount;
+        for (size_t i = 0; i < captures_count(detached); i++) {
+            const struct capture *capture = capture_at(detached, i);
+            if (uuid_equal(&capture->hold, &attached->hold)) {
+                left -= capture->left[leg] < left ? capture->left[leg] : left;
+            }
+        }
+        attached->left[leg] = left;
+    }
+    return true;
+}
+
 bool detached_charge(struct detached *detached, struct missing *missing, uint64_t seq,
                      const struct command *command, detached_use use, void *data)
 {
     const struct payment *refund = &command->payment;
-    struct capture *first = refund->kind == KIND_REFUND ? capture_find(detached, refund) : NULL;
+    struct capture *first = refund->kind == KIND_REFUND
+                                ? capture_find(detached, &refund->original, refund->all_captures)
+                                : NULL;
+    struct capture attached = {0};
+    if (first == NULL && refund->kind == KIND_REFUND && captures_count(detached) > 0) {
+        if (!attached_find(detached, missing, seq, refund, &attached)) {
+            return false;
+        }
+        first = uuid_equal(&attached.id, &refund->original) ? &attached : NULL;
+    }
     const struct value *there = NULL;
     if (first != NULL && refund->all_captures && !missing_payment(missing, &refund->id, &there)) {
         return false;
