@@ -60,6 +60,17 @@ class Removal(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(world.shut_down.call_args_list, [mock.call(["removed"])] * stops)
 
 
+class Strays(unittest.TestCase):
+    def test_a_running_one_is_replaced_only_after_it_has_rejected_a_ledger(self):
+        world = mock.Mock(nodes=["exited", "rejects", "silent", "caught up"], moving=[],
+                          strays=["exited", "rejects", "silent"], stranded=["exited"],
+                          unconvinced={"rejects", "caught up"}, unstarved_s=ending.STRAY_S)
+        end = ending.Ending(world, None, None, None)
+        self.assertEqual(end._strays_to_replace(), {"exited"})
+        world.unstarved_s += 1
+        self.assertEqual(end._strays_to_replace(), {"exited", "rejects"})
+
+
 class Safety(unittest.TestCase):
     def test_a_sound_history_passes(self):
         self.assertEqual(verdict([event(FIRST, 1, "held"), event(SECOND, 2, "released"),

@@ -16,6 +16,7 @@ from .world import PATIENCE_S, World
 OPERATOR_S = SHORT_WAIT_S + 2  # a short wait expires before the operator ends it
 SILENT_S = 30  # a report of committed entries can delay an election by 20 s
 NO_QUORUM_S = 20  # a status that has a command for a lost quorum names it by then
+STRAY_S = 30  # a stray that has rejected a ledger may accept a later one
 PROCEEDS_BESIDE_REMOVED = 3  # the command must be safe even if the operator skips a step
 
 
@@ -23,7 +24,7 @@ class Ending:
     def __init__(self, world: World, payer: Payer, backups: Backups, operator: Operator) -> None:
         self.world, self.payer, self.backups, self.operator = world, payer, backups, operator
         self.help_at = 0.0  # when the operator next looks at a cluster that does not pay
-        self.helped_at = 0.0
+        self.began_at = self.helped_at = 0.0
         self.proceeds = 0  # accepted in this phase
         self.needs_restore = False
         self.electing_since: dict[Machine, float] = {}
@@ -31,7 +32,7 @@ class Ending:
     def _begin(self, text: str) -> None:
         self.world.note(f"END: {text}")
         self.help_at = self.world.now() + OPERATOR_S
-        self.helped_at = self.world.unstarved_s
+        self.began_at = self.helped_at = self.world.unstarved_s
         self.proceeds = 0
         self.electing_since = {}
 
@@ -176,6 +177,14 @@ class Ending:
         await self._help(absent)
         return False
 
+    def _strays_to_replace(self) -> set[Machine]:
+        """A node with another history is exempt from healing, so the runbook replaces it."""
+        world = self.world
+        ended = set(world.stranded)
+        if world.unstarved_s > self.began_at + STRAY_S:
+            ended |= world.unconvinced & set(world.strays)
+        return ended & set(world.nodes) - set(world.moving)
+
     async def _healed(self) -> bool:
         world = self.world
         ack = await self.payer.pay()
@@ -185,7 +194,8 @@ class Ending:
             self.needs_restore = bool(absent) and self._has_no_way_on(absent)
             return self.needs_restore
         self.helped_at = world.unstarved_s
-        for node in set(world.stranded) & set(world.nodes) - set(world.moving):
+        for node in self._strays_to_replace():
+            world.counts["stray replaced"] += 1
             world.replace(node)
         status, size = await world.leader().result("cluster.status"), len(world.nodes)
         await self.operator.repeat_lost_removal(

@@ -76,6 +76,7 @@ class World:
         self.gone: Machine | None = None
         self.unjoined: list[Machine] = []
         self.stranded: list[Machine] = []  # strays that have exited, and must be replaced
+        self.unconvinced: set[Machine] = set()  # strays that have rejected the cluster's ledger
         self.counts: collections.Counter[str] = collections.Counter()
         self.network = net.Network(HOSTS, plan.seed, plan.round_trip_ms)
         self.release = programs / "payledgerd"
@@ -463,6 +464,8 @@ class World:
             self.changes.append((node, self.machines[int(found[1]) - 1], found[2]))
         elif "votes only for a" in line or "votes normally again" in line:
             node.is_restricted = "only" in line
+        elif "does not contain this node's history" in line and node in self.strays:
+            self.unconvinced.add(node)
         elif "this node was removed" in line:
             node.is_removed = True
         elif "needs a restart" in line:
