@@ -5,7 +5,9 @@ import shutil
 from book import posted
 from cluster import wait_until
 from harness import case
-from membership import join
+from health import all_spare
+from lmdb_pages import ledger_path
+from membership import add_nodes, join
 from raft_files import Ledger
 from rollback import put_back
 from state_transfer import Weight
@@ -75,6 +77,33 @@ async def only_the_later_history_offers_to_go_on(run):
     assert proceed(cluster, 2, 1).returncode == 0
     assert await cluster.wait_exit(1, 30) == DIVERGED_STATUS
     assert await posted(await run.client(cluster, await cluster.wait_leader()), ledger.account) == 8
+
+
+@case(150, long_only=True)
+async def a_node_that_rejects_the_other_history_keeps_its_own(run):
+    """It counts nodes 4 and 5, which were never added, so it finds no majority."""
+    ledger, _ = await forked(run)
+    cluster = ledger.cluster
+    client = await run.client(cluster, await cluster.wait_leader())
+    await Weight(ledger.book, ledger.account).add(client, 6)
+    own = pathlib.Path(ledger_path(cluster, 1))
+    before = own.stat().st_ino
+    add_nodes(cluster, 4, 5)
+    join(cluster, 4)
+    cluster.start(1)
+
+    async def rejected():
+        return "does not contain this node's history" in cluster.log_text(1)
+    await wait_until("node 1 to reject the ledger", 60, rejected)
+    assert cluster.http(1, "GET", "/readyz")[0] == 503
+    await ledger.stop(1, 4)
+    assert own.stat().st_ino == before
+    del cluster.nodes[4], cluster.nodes[5]
+    cluster.write_config()
+    join(cluster, 1)
+    await all_spare(cluster, 60)
+    await ledger.pay()
+    await cluster.wait_equal()
 
 
 @case(90)
