@@ -111,13 +111,26 @@ static const struct cluster_node *next_voter(const struct cluster_status *status
     return found;
 }
 
-bool members_are_so(const struct cluster_status *status, const struct members_wish *wish)
+static bool seem_so(const struct cluster_status *status, const struct members_wish *wish)
 {
     bool so = wish->want == MEMBERS_LEAD || (!status->members_pending && !status->members_stale);
     for (uint32_t i = 0; i < wish->count; i++) {
         so = so && is_so(status, wish->want, wish->nodes[i]);
     }
     return so && next_voter(status, wish) == NULL;
+}
+
+/* The leader may still be about to add this pair, or have just begun. */
+static bool may_cancel_add(const struct members_wish *wish)
+{
+    return wish->want == MEMBERS_REMOVE && wish->count % 2 == 0;
+}
+
+/* Only a ready node forwards a cancellation, so any other lets the client ask again. */
+bool members_are_so(const struct cluster_status *status, const struct members_wish *wish)
+{
+    return seem_so(status, wish) &&
+           (!may_cancel_add(wish) || status->ready || is_named(wish, status->node));
 }
 
 static enum code judge(const struct cluster_status *status, const struct members_wish *wish,
@@ -177,9 +190,8 @@ enum code members_prepare(const struct gateway_backend *backend, const struct ca
         failure_set(failure, CODE_NO_LEADER, NULL, NULL);
         return CODE_NO_LEADER;
     }
-    if (members_are_so(&status, wish)) {
-        /* The leader may still be about to add this pair, or have just begun. */
-        if (wish->want == MEMBERS_REMOVE && wish->count % 2 == 0 && status.ready) {
+    if (seem_so(&status, wish)) {
+        if (may_cancel_add(wish) && status.ready) {
             backend->members_want(backend->data, wish);
         }
         return CODE_OK;

@@ -75,6 +75,18 @@ static void a_removal_cancels_an_add_that_has_not_begun(void **state)
     assert_int_equal(wished.want, MEMBERS_REMOVE);
 }
 
+static void a_node_that_cannot_cancel_an_add_reports_no_removal(void **state)
+{
+    (void)state;
+    const struct members_wish removal = {MEMBERS_REMOVE, 2, {4, 5}};
+    cluster.node = 2;
+    assert_true(members_are_so(&cluster, &removal));
+    cluster.ready = false;
+    assert_false(members_are_so(&cluster, &removal));
+    cluster.node = 4; /* a removed node never becomes ready again */
+    assert_true(members_are_so(&cluster, &removal));
+}
+
 static void a_change_is_not_done_before_it_is_committed(void **state)
 {
     (void)state;
@@ -185,6 +197,7 @@ int main(void)
         cmocka_unit_test_setup(nodes_come_and_go_in_pairs, set_up),
         cmocka_unit_test_setup(what_is_so_already_is_not_asked_for, set_up),
         cmocka_unit_test_setup(a_removal_cancels_an_add_that_has_not_begun, set_up),
+        cmocka_unit_test_setup(a_node_that_cannot_cancel_an_add_reports_no_removal, set_up),
         cmocka_unit_test_setup(a_change_is_not_done_before_it_is_committed, set_up),
         cmocka_unit_test_setup(who_waits_for_a_vote_is_removed_too, set_up),
         cmocka_unit_test_setup(a_removal_goes_on_beside_a_member_that_waits_for_its_vote, set_up),
