@@ -61,6 +61,7 @@ enum status store_status(int error)
     case MDB_PAGE_NOTFOUND:
     case MDB_INCOMPATIBLE:
     case MDB_BAD_VALSIZE:
+    case EFAULT:        /* LMDB took the size of a write from a corrupt page header */
     case MDB_PAGE_FULL: /* these two are LMDB's words for a tree that is none */
     case MDB_CURSOR_FULL:
     /* LMDB met damage and kept it to itself, as mdb_stat does. Of an error that was told it is only
@@ -178,7 +179,7 @@ static enum status tables_prepare(struct store *store, bool *created, uint32_t *
         return status;
     }
     *created = create;
-    return store_status(mdb_txn_commit(ended));
+    return store_status(IN_LMDB(mdb_txn_commit(ended)));
 }
 
 static int environment_open(struct store *store, const struct store_options *options)
@@ -238,7 +239,7 @@ enum status store_open(struct store **store, const struct store_options *options
         key_filter_init(&opened->keys[i].filter, store_sizes.run_keys);
         key_batch_init(&opened->keys[i].batch);
     }
-    int result = environment_open(opened, options);
+    int result = store_header_is_corrupt(options) ? MDB_INVALID : environment_open(opened, options);
     if (result == MDB_SUCCESS && store_readers_inherited(opened)) {
         mdb_env_close(opened->env);
         result = environment_open(opened, options);
@@ -248,6 +249,9 @@ enum status store_open(struct store **store, const struct store_options *options
     uint32_t version = 0;
     if (status == STATUS_OK) {
         status = tables_prepare(opened, &created, &version);
+    }
+    if (status == STATUS_OK && !opened->read_only) {
+        status = store_free_list_check(opened);
     }
     if (status == STATUS_OK && created) {
         status = store_sync(opened);
@@ -354,7 +358,7 @@ enum status store_write_commit(struct store *store, const struct position *posit
     store_cursors_end(txn, true);
     MDB_txn *committed = txn->txn;
     txn->txn = NULL;
-    const int result = mdb_txn_commit(committed);
+    const int result = IN_LMDB(mdb_txn_commit(committed));
     if (result != MDB_SUCCESS) {
         store_cache_clear(store);
         keys_forget(store);
@@ -462,4 +466,10 @@ enum status store_position(struct store_txn *txn, struct position *position)
     }
     position->closed = rules.closed;
     return store_newest(txn, TABLE_USERS, &position->users_count);
+}
+
+enum status store_copy(struct store *store, int fd)
+{
+    assert(store != NULL && fd >= 0);
+    return store_status(mdb_env_copyfd2(store->env, fd, MDB_CP_COMPACT));
 }

@@ -230,4 +230,7 @@ enum status MUST_CHECK store_count(struct store_txn *txn, enum table table, uint
 enum status store_found_damage(struct store_txn *txn, enum table table, struct text key,
                                const char *what);
 
+/* Is this thread inside LMDB, where a corrupt page can crash it? Safe in a signal handler. */
+bool store_is_in_lmdb(void);
+
 #endif

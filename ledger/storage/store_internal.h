@@ -13,6 +13,7 @@
 
 #include <lmdb.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
 
 struct store_txn {
@@ -206,5 +207,27 @@ static inline void store_read_ahead(struct store_txn *txn, const void *row)
         memory_read_ahead(&txn->ahead, row);
     }
 }
+
+/* ---- store_lmdb.c -------------------------------------------------------------------------- */
+
+/* LMDB's table of free pages: transaction id -> a count, then that many page numbers. */
+enum { FREE_TABLE = 0 };
+
+extern _Thread_local volatile sig_atomic_t store_in_lmdb;
+
+static inline int store_lmdb_left(int result)
+{
+    store_in_lmdb = 0;
+    return result;
+}
+
+/* Wraps a call that follows or changes pages, for store_is_in_lmdb. */
+#define IN_LMDB(call) (store_in_lmdb = 1, store_lmdb_left(call))
+
+/* Only a writer needs the free list. Call before the first write. STATUS_CORRUPT, STATUS_IO. */
+enum status MUST_CHECK store_free_list_check(struct store *store);
+
+/* Checks LMDB's meta pages. A file that is absent or unreadable is left to LMDB. */
+bool store_header_is_corrupt(const struct store_options *options);
 
 #endif

@@ -11,9 +11,6 @@
 #include <string.h>
 #include <unistd.h>
 
-/* LMDB's table of free pages: transaction id -> a count, then that many page numbers. */
-enum { FREE_TABLE = 0 };
-
 struct readers {
     uint64_t oldest; /* transaction id */
     bool has_own_pid;

@@ -152,7 +152,8 @@ int store_cursor(struct store_txn *txn, enum table table, MDB_cursor **cursor)
     assert(txn != NULL && txn->txn != NULL);
     int result = MDB_SUCCESS;
     if (txn->cursors[table] == NULL) {
-        result = mdb_cursor_open(txn->txn, txn->store->tables[table], &txn->cursors[table]);
+        result =
+            IN_LMDB(mdb_cursor_open(txn->txn, txn->store->tables[table], &txn->cursors[table]));
     }
     *cursor = txn->cursors[table];
     return result;
@@ -183,7 +184,7 @@ static enum status absence_check(struct store_txn *txn, enum table table, MDB_va
     MDB_val before;
     MDB_val row;
     struct text value;
-    const int result = mdb_cursor_get(cursor, &before, &row, MDB_PREV);
+    const int result = IN_LMDB(mdb_cursor_get(cursor, &before, &row, MDB_PREV));
     if (result == MDB_NOTFOUND) {
         MDB_stat stat;
         const int counted = mdb_stat(txn->txn, txn->store->tables[table], &stat);
@@ -219,7 +220,7 @@ static enum status get_by_cursor(struct store_txn *txn, enum table table, MDB_va
     MDB_val found = key;
     MDB_val row;
     struct text checked;
-    result = mdb_cursor_get(cursor, &found, &row, MDB_SET_RANGE);
+    result = IN_LMDB(mdb_cursor_get(cursor, &found, &row, MDB_SET_RANGE));
     if (result == MDB_NOTFOUND) {
         return absence_check(txn, table, key, cursor, false);
     }
@@ -248,7 +249,7 @@ enum status store_get_plain(struct store_txn *txn, enum table table, MDB_val key
     assert(key_valid(table, store_text_of(key)));
     if (table == TABLE_PAYMENTS || !insert_tables[table]) {
         MDB_val row;
-        const int result = mdb_get(txn->txn, txn->store->tables[table], &key, &row);
+        const int result = IN_LMDB(mdb_get(txn->txn, txn->store->tables[table], &key, &row));
         if (result == MDB_SUCCESS) {
             return store_row_check(txn->store, table, key, row, value);
         }
@@ -291,11 +292,11 @@ static int put_place(struct store_txn *txn, enum table table, MDB_val *key, MDB_
                      unsigned flags)
 {
     if (!insert_tables[table] && table != TABLE_ACCOUNTS) { /* a commit writes those in order */
-        return mdb_put(txn->txn, txn->store->tables[table], key, place, flags);
+        return IN_LMDB(mdb_put(txn->txn, txn->store->tables[table], key, place, flags));
     }
     MDB_cursor *cursor = NULL;
     const int result = store_cursor(txn, table, &cursor);
-    return result == MDB_SUCCESS ? mdb_cursor_put(cursor, key, place, flags) : result;
+    return result == MDB_SUCCESS ? IN_LMDB(mdb_cursor_put(cursor, key, place, flags)) : result;
 }
 
 enum status store_put_plain(struct store_txn *txn, enum table table, MDB_val key, struct text value,
@@ -312,8 +313,10 @@ enum status store_put_plain(struct store_txn *txn, enum table table, MDB_val key
         return store_failed(txn->store, table, &key, result);
     }
     txn->store->rows_put[table]++;
+    store_in_lmdb = 1; /* LMDB has only computed the place, from the page's header */
     memcpy(place.mv_data, value.data, value.size);
     put_u32((uint8_t *)place.mv_data + value.size, row_crc(table, key, value.data, value.size));
+    store_in_lmdb = 0;
     return STATUS_OK;
 }
 
@@ -328,7 +331,7 @@ enum status store_delete(struct store_txn *txn, enum table table, MDB_val key)
 {
     assert(!txn->store->read_only && txn == &txn->store->write);
     txn->store->rows_put[table]++;
-    const int result = mdb_del(txn->txn, txn->store->tables[table], &key, NULL);
+    const int result = IN_LMDB(mdb_del(txn->txn, txn->store->tables[table], &key, NULL));
     return result == MDB_NOTFOUND ? STATUS_NOT_FOUND
                                   : store_failed(txn->store, table, &key, result);
 }

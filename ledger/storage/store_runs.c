@@ -291,7 +291,7 @@ enum status keys_recent(struct store_txn *txn, enum table table, struct buffer *
     int result = store_cursor(txn, table, &cursor);
     for (MDB_cursor_op step = MDB_FIRST;
          status == STATUS_OK && result == MDB_SUCCESS &&
-         (result = mdb_cursor_get(cursor, &key, &value, step)) == MDB_SUCCESS;
+         (result = IN_LMDB(mdb_cursor_get(cursor, &key, &value, step))) == MDB_SUCCESS;
          step = MDB_NEXT, left--) {
         struct store_row row = {.key = store_text_of(key)};
         status = store_row_check(txn->store, table, key, value, &row.value);
@@ -338,7 +338,8 @@ static enum status run_write(struct store_txn *txn, enum table blocks, uint64_t 
     /* A cursor must not keep its place in a tree that is gone. */
     mdb_cursor_close(txn->cursors[from]);
     txn->cursors[from] = NULL;
-    return store_failed(txn->store, from, NULL, mdb_drop(txn->txn, txn->store->tables[from], 0));
+    return store_failed(txn->store, from, NULL,
+                        IN_LMDB(mdb_drop(txn->txn, txn->store->tables[from], 0)));
 }
 
 static enum status large_run_make(struct store_txn *txn, enum table table, struct runs *runs)

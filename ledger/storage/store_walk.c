@@ -59,7 +59,7 @@ static enum status walk_begin(struct store_txn *txn, const struct store_walk *wa
         mdb_cursor_close(txn->walk);
         txn->walk = NULL;
     }
-    int result = mdb_cursor_open(txn->txn, store->tables[walk->table], &txn->walk);
+    int result = IN_LMDB(mdb_cursor_open(txn->txn, store->tables[walk->table], &txn->walk));
     if (result != MDB_SUCCESS) {
         txn->walk = NULL;
         return store_failed(store, walk->table, NULL, result);
@@ -70,7 +70,7 @@ static enum status walk_begin(struct store_txn *txn, const struct store_walk *wa
     }
     const MDB_val stood = store_text_value(walk_key(walk));
     *key = stood;
-    result = mdb_cursor_get(txn->walk, key, value, MDB_SET_RANGE);
+    result = IN_LMDB(mdb_cursor_get(txn->walk, key, value, MDB_SET_RANGE));
     if (result != MDB_SUCCESS && result != MDB_NOTFOUND) {
         return store_failed(store, walk->table, &stood, result);
     }
@@ -97,7 +97,7 @@ static enum status walk_plain(struct store_txn *txn, const struct store_walk *wa
         }
     }
     if (!moved) {
-        const int result = mdb_cursor_get(txn->walk, &key, &value, MDB_NEXT);
+        const int result = IN_LMDB(mdb_cursor_get(txn->walk, &key, &value, MDB_NEXT));
         if (result != MDB_SUCCESS) {
             return store_failed(store, walk->table, NULL, result);
         }
@@ -174,14 +174,15 @@ enum status store_seek(struct store_txn *txn, enum table table, struct text key,
     }
     int result = store_cursor(txn, table, &cursor);
     if (result == MDB_SUCCESS) {
-        result = mdb_cursor_get(cursor, &found, &value, key.size > 0 ? MDB_SET_RANGE : MDB_FIRST);
+        result = IN_LMDB(
+            mdb_cursor_get(cursor, &found, &value, key.size > 0 ? MDB_SET_RANGE : MDB_FIRST));
     }
     if (result == MDB_SUCCESS && key.size > 0 &&
         key_compare(table, store_text_of(found), key) == 0) {
         if (!after) {
             return row_take(txn, table, TEXT(""), found, value, row);
         }
-        result = mdb_cursor_get(cursor, &found, &value, MDB_NEXT);
+        result = IN_LMDB(mdb_cursor_get(cursor, &found, &value, MDB_NEXT));
     }
     if (result == MDB_NOTFOUND) {
         return STATUS_NOT_FOUND;
@@ -194,7 +195,7 @@ enum status store_step(struct store_txn *txn, enum table table, struct store_row
 {
     MDB_val key;
     MDB_val value;
-    const int result = mdb_cursor_get(txn->cursors[table], &key, &value, MDB_NEXT);
+    const int result = IN_LMDB(mdb_cursor_get(txn->cursors[table], &key, &value, MDB_NEXT));
     store_read_ahead(txn, row->key.data);
     return result == MDB_SUCCESS ? row_take(txn, table, row->key, key, value, row)
                                  : store_failed(txn->store, table, NULL, result);
@@ -218,8 +219,8 @@ enum status store_previous(struct store_txn *txn, enum table table, struct text 
     }
     MDB_val found;
     MDB_val value;
-    const int result = mdb_cursor_get(txn->cursors[table], &found, &value,
-                                      behind == STATUS_OK ? MDB_PREV : MDB_LAST);
+    const int result = IN_LMDB(mdb_cursor_get(txn->cursors[table], &found, &value,
+                                              behind == STATUS_OK ? MDB_PREV : MDB_LAST));
     const enum status status = result == MDB_SUCCESS
                                    ? row_take(txn, table, TEXT(""), found, value, row)
                                    : store_failed(txn->store, table, NULL, result);
@@ -235,7 +236,7 @@ enum status store_last(struct store_txn *txn, enum table table, struct store_row
     MDB_val value;
     int result = store_cursor(txn, table, &cursor);
     if (result == MDB_SUCCESS) {
-        result = mdb_cursor_get(cursor, &key, &value, MDB_LAST);
+        result = IN_LMDB(mdb_cursor_get(cursor, &key, &value, MDB_LAST));
     }
     return result == MDB_SUCCESS ? row_take(txn, table, TEXT(""), key, value, row)
                                  : store_failed(txn->store, table, NULL, result);

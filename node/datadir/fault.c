@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/system/log.h"
+#include "ledger/storage/store.h"
 #include "node/datadir/datadir.h"
 #include "node/datadir/directory.h"
 
@@ -147,7 +148,7 @@ static void on_crash(int number)
     static const char text[] =
         "error disk: the process crashed while reading the ledger's file: the file is corrupt\n";
     discard_if_wanted();
-    if (suspected != 0) {
+    if (suspected != 0 || store_is_in_lmdb()) {
         mark();
         say(text, sizeof(text) - 1);
         _exit(mark_fd < 0 ? EXIT_DATA : EXIT_DISK); /* another start is of use only with a mark */
