@@ -114,11 +114,11 @@ enum status ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
 }
 
 /*
- * Adds the capture at *next to `left`, or subtracts the refund, unless it is after `until`. Moves
+ * Adds the capture at *next to `left`, or subtracts the refund, if it counts at this moment. Moves
  * *next to the previous follower. *refund_seq: the newest refund of a capture, or 0.
  */
-static enum status follower_count(struct store_txn *txn, uint64_t until, uint64_t *next,
-                                  uint64_t *refund_seq, u128 left[LEGS_MAX])
+static enum status follower_count(struct store_txn *txn, struct recall_moment moment,
+                                  uint64_t *next, uint64_t *refund_seq, u128 left[LEGS_MAX])
 {
     struct record record;
     struct command command;
@@ -132,7 +132,10 @@ static enum status follower_count(struct store_txn *txn, uint64_t until, uint64_
         return status != STATUS_OK ? status : STATUS_CORRUPT;
     }
     const struct payment *payment = &command.payment;
-    const bool counts = *next <= until && !payment_turned_down(followed.status);
+    const bool is_pending = followed.status == PAYMENT_PENDING ||
+                            (payment_waited(followed.status) && followed.newest_seq > moment.seq);
+    const bool counts = is_pending ? *next <= moment.common
+                                   : *next <= moment.seq && !payment_turned_down(followed.status);
     for (uint32_t i = 0; counts && i < payment->legs_count; i++) {
         /* Newer records come first, so the sum may wrap until the captures are added. */
         left[i] += payment->kind == KIND_CAPTURE ? payment->legs[i].amount : 0;
@@ -143,8 +146,8 @@ static enum status follower_count(struct store_txn *txn, uint64_t until, uint64_
     return STATUS_OK;
 }
 
-enum status ledger_recall_unrefunded(struct ledger *ledger, const struct uuid *hold, uint64_t seq,
-                                     u128 left[LEGS_MAX])
+enum status ledger_recall_unrefunded(struct ledger *ledger, const struct uuid *hold,
+                                     struct recall_moment moment, u128 left[LEGS_MAX])
 {
     struct store_txn *txn = NULL;
     enum status status = store_read_begin(ledger->store, &txn);
@@ -163,9 +166,9 @@ enum status ledger_recall_unrefunded(struct ledger *ledger, const struct uuid *h
     }
     for (uint64_t next = followed.newest_seq; status == STATUS_OK && next != 0;) {
         uint64_t refund_seq = 0;
-        status = follower_count(txn, seq, &next, &refund_seq, left);
+        status = follower_count(txn, moment, &next, &refund_seq, left);
         while (status == STATUS_OK && refund_seq != 0) {
-            status = follower_count(txn, seq, &refund_seq, &(uint64_t){0}, left);
+            status = follower_count(txn, moment, &refund_seq, &(uint64_t){0}, left);
         }
     }
     store_read_end(txn);

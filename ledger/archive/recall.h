@@ -42,9 +42,15 @@ struct hold_recalled {
 enum status MUST_CHECK ledger_recall_hold(struct ledger *ledger, const struct uuid *id,
                                           struct hold_recalled *hold);
 
-/* What a hold had captured and not refunded after `seq`, by leg. A refund that needed approval
- * counts from its request, unless it was refused in the end. STATUS_CORRUPT, STATUS_IO. */
+/* A recovery has repeated the records up to `seq`, in a cluster that had kept those up to `common`.
+ */
+struct recall_moment {
+    uint64_t seq, common;
+};
+
+/* What a hold has captured and not refunded, by leg. A pending refund counts only if the cluster
+ * had kept it. STATUS_CORRUPT, STATUS_IO. */
 enum status MUST_CHECK ledger_recall_unrefunded(struct ledger *ledger, const struct uuid *hold,
-                                                uint64_t seq, u128 left[LEGS_MAX]);
+                                                struct recall_moment moment, u128 left[LEGS_MAX]);
 
 #endif

@@ -5,6 +5,7 @@ import random
 from client import legs_payment, payment
 from dev_node import CREATE, JANUARY, december, follow
 from harness import case
+from restricted_users import user_params
 
 
 async def posted(node):
@@ -47,6 +48,24 @@ async def a_refund_that_its_client_sent_again_gets_no_second_part(run):
         assert await posted(node) == ["760", "240"], "only the refund of 185 no longer fits"
         assert sorted(one.split(":")[0] for one in node.differences().values()) == [
             "effective time", "status"]
+
+
+@case(60, long_only=True)
+async def a_lost_pending_refund_causes_no_split(run):
+    async with december(run) as node:
+        await node.call("user.create", user_params("checker"))
+        await node.call("rule.create", {"id": "large", "debit": "shop", "currency": "EUR",
+                                        "max": "50", "approvers": ["checker"]})
+        hold = payment("ann", "shop", 300, hold_seconds=600)
+        await node.pay(hold, kept := follow("capture", hold, amount="100", keep=True))
+        await node.mark()
+        _, large, _ = await node.pay(follow("capture", hold, amount="50"),
+                                     follow("refund", hold, amount="80", all_captures=True),
+                                     refund := follow("refund", kept, amount="40"))
+        assert large["status"] == "pending"
+        await node.lose(JANUARY)
+        await node.recover()
+        assert (await node.call(CREATE, refund))["replayed"]
 
 
 async def random_steps(node, captures):

@@ -250,10 +250,10 @@ bool missing_recall_hold(struct missing *missing, const struct uuid *id, struct 
     return status == STATUS_OK;
 }
 
-bool missing_recall_unrefunded(struct missing *missing, const struct uuid *hold, uint64_t seq,
-                               u128 left[LEGS_MAX])
+bool missing_recall_unrefunded(struct missing *missing, const struct uuid *hold,
+                               struct recall_moment moment, u128 left[LEGS_MAX])
 {
-    const enum status status = ledger_recall_unrefunded(missing->ledger, hold, seq, left);
+    const enum status status = ledger_recall_unrefunded(missing->ledger, hold, moment, left);
     if (status != STATUS_OK) {
         (void)fprintf(stderr, "payledgerd: %s: %s\n", missing->from, status_text(status));
     }

@@ -325,7 +325,7 @@ enum exit_status missing_compare(struct missing *missing, uint64_t common, uint6
     buffer_init(&comparison.old_legs, MESSAGE_BYTES_MAX);
     buffer_init(&comparison.new_legs, MESSAGE_BYTES_MAX);
     buffer_init(&comparison.dropped, MESSAGE_BYTES_MAX);
-    detached_init(&comparison.detached);
+    detached_init(&comparison.detached, common);
     const enum exit_status status = records_compare(&comparison, common, last);
     buffer_deinit(&comparison.posted);
     buffer_deinit(&comparison.old_legs);

@@ -163,8 +163,9 @@ struct charge {
     void *data;
 };
 
-void detached_init(struct detached *detached)
+void detached_init(struct detached *detached, uint64_t common)
 {
+    detached->common = common;
     buffer_init(&detached->captures, DETACHED_BYTES_MAX);
 }
 
@@ -294,8 +295,9 @@ static bool attached_find(const struct detached *detached, struct missing *missi
         return true;
     }
     const struct value *there = NULL;
+    const struct recall_moment moment = {.seq = seq, .common = detached->common};
     u128 unrefunded[LEGS_MAX];
-    if (!missing_recall_unrefunded(missing, &named.original, seq, unrefunded) ||
+    if (!missing_recall_unrefunded(missing, &named.original, moment, unrefunded) ||
         !missing_payment(missing, &refund->id, &there)) {
         return false;
     }

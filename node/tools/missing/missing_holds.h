@@ -40,9 +40,10 @@ bool missing_hold_expired(struct missing *missing, const struct payment *payment
  */
 struct detached {
     struct buffer captures;
+    uint64_t common; /* the last seq that the cluster has too */
 };
 
-void detached_init(struct detached *detached);
+void detached_init(struct detached *detached, uint64_t common);
 void detached_deinit(struct detached *detached);
 
 bool detached_is_newest(const struct detached *detached, const struct uuid *id);

@@ -58,8 +58,8 @@ bool missing_events(struct missing *missing, uint64_t from, const char *const *t
 
 /* The record of a seq in the old ledger. False: an error was told; so with all of these. */
 bool missing_recall(struct missing *missing, uint64_t seq, recall_use use, void *data);
-bool missing_recall_unrefunded(struct missing *missing, const struct uuid *hold, uint64_t seq,
-                               u128 left[LEGS_MAX]);
+bool missing_recall_unrefunded(struct missing *missing, const struct uuid *hold,
+                               struct recall_moment moment, u128 left[LEGS_MAX]);
 bool missing_recall_hold(struct missing *missing, const struct uuid *id,
                          struct hold_recalled *hold);
 

@@ -555,7 +555,7 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     buffer_init(&requests.overdue, MISSING_TABLE_BYTES_MAX);
     buffer_init(&requests.rebuilt, MISSING_TABLE_BYTES_MAX);
     buffer_init(&requests.dropped, MESSAGE_BYTES_MAX);
-    detached_init(&requests.detached);
+    detached_init(&requests.detached, requests.common);
     /* Less than a message, for what is around it. */
     buffer_init(&requests.together, MESSAGE_BYTES_MAX - AROUND_BYTES);
     enum exit_status status = since_read(&requests.since, missing, common, last);
