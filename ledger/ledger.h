@@ -59,6 +59,9 @@ uint64_t ledger_uncommitted_pages(const struct ledger *ledger);
 /* As store_room: the capacity left in map_bytes, free pages included. Any thread. */
 uint64_t ledger_room(struct ledger *ledger);
 
+/* As store_pages_check. */
+enum status MUST_CHECK ledger_pages_check(struct ledger *ledger, uint64_t pages_max);
+
 /* A search for stranded credit, which is what a refused expiry leaves in its account. */
 struct stranded_search {
     uint64_t seq;      /* of the file when the pass began */

@@ -201,6 +201,11 @@ uint64_t ledger_room(struct ledger *ledger)
     return store_room(ledger->store);
 }
 
+enum status ledger_pages_check(struct ledger *ledger, uint64_t pages_max)
+{
+    return store_pages_check(ledger->store, pages_max);
+}
+
 const char *ledger_damage(const struct ledger *ledger)
 {
     return store_damage(ledger->store);

@@ -250,9 +250,6 @@ enum status store_open(struct store **store, const struct store_options *options
     if (status == STATUS_OK) {
         status = tables_prepare(opened, &created, &version);
     }
-    if (status == STATUS_OK && !opened->read_only) {
-        status = store_free_list_check(opened);
-    }
     if (status == STATUS_OK && created) {
         status = store_sync(opened);
     } else if (status == STATUS_OK && !opened->records_only) {

@@ -230,6 +230,12 @@ enum status MUST_CHECK store_count(struct store_txn *txn, enum table table, uint
 enum status store_found_damage(struct store_txn *txn, enum table table, struct text key,
                                const char *what);
 
+/*
+ * Checks what only a writer would meet: LMDB's free list, and the headers of up to `pages_max`
+ * pages of the tables. No process may write meanwhile. STATUS_CORRUPT, STATUS_IO.
+ */
+enum status MUST_CHECK store_pages_check(struct store *store, uint64_t pages_max);
+
 /* Is this thread inside LMDB, where a corrupt page can crash it? Safe in a signal handler. */
 bool store_is_in_lmdb(void);
 

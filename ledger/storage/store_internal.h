@@ -224,9 +224,6 @@ static inline int store_lmdb_left(int result)
 /* Wraps a call that follows or changes pages, for store_is_in_lmdb. */
 #define IN_LMDB(call) (store_in_lmdb = 1, store_lmdb_left(call))
 
-/* Only a writer needs the free list. Call before the first write. STATUS_CORRUPT, STATUS_IO. */
-enum status MUST_CHECK store_free_list_check(struct store *store);
-
 /* Checks LMDB's meta pages. A file that is absent or unreadable is left to LMDB. */
 bool store_header_is_corrupt(const struct store_options *options);
 

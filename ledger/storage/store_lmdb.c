@@ -7,13 +7,21 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
-/* Offsets in a meta page of LMDB's data version 1. */
-enum { MAP_BYTES_AT = 32, PAGE_BYTES_AT = 40, LAST_PAGE_AT = 136, TXN_AT = 144 };
-/* In any other page: its flags, and the offset of its lowest row. A row's key follows its head. */
-enum { PAGE_FLAGS_AT = 10, LOWEST_ROW_AT = 14, LEAF_FLAGS = 2, ROW_HEAD_BYTES = 8 };
-enum { META_PAGES = 2, META_BYTES = 152, PAGE_BYTES_MIN = 4096, PAGE_BYTES_MAX = 65536 };
+/* LMDB's data version 1: offsets in a meta page, in a page of a tree, and in a table's record. */
+enum { MAP_BYTES_AT = 32, PAGE_BYTES_AT = 40, LAST_PAGE_AT = 136, TXN_AT = 144, META_BYTES = 152 };
+enum { FREE_ROOT_AT = 80, MAIN_ROOT_AT = 128 };
+enum { FLAGS_AT = 10, OFFSETS_END_AT = 12, LOWEST_ROW_AT = 14, OFFSETS_AT = 16 };
+enum { TABLE_ROOT_AT = 40, TABLE_BYTES = 48 };
+
+/* A row of a leaf. In a branch, the bytes before the key's size are the number of a child. */
+enum { ROW_FLAGS_AT = 4, KEY_SIZE_AT = 6, KEY_AT = 8 };
+
+enum { PAGE_BRANCH = 1, PAGE_LEAF = 2, ROW_TABLE = 2 };
+enum { META_PAGES = 2, PAGE_BYTES_MIN = 4096, PAGE_BYTES_MAX = 32768 };
+enum { UNREAD_BYTES_MAX = 1024 * 1024 }; /* the children of one path from a root */
 
 _Thread_local volatile sig_atomic_t store_in_lmdb;
 
@@ -22,26 +30,26 @@ bool store_is_in_lmdb(void)
     return store_in_lmdb != 0;
 }
 
-static bool header_is_corrupt(int fd, uint64_t map_bytes)
+/* ---- the meta pages ------------------------------------------------------------------------- */
+
+/* Reads the newer one. STATUS_CORRUPT, STATUS_IO. */
+static enum status meta_read(int fd, uint8_t meta[META_BYTES])
 {
-    uint8_t first[META_BYTES];
     uint8_t second[META_BYTES];
-    if (pread(fd, first, META_BYTES, 0) != META_BYTES) {
-        return false;
+    if (pread(fd, meta, META_BYTES, 0) != META_BYTES) {
+        return STATUS_IO;
     }
-    const uint32_t page_bytes = get_u32(first + PAGE_BYTES_AT);
+    const uint32_t page_bytes = get_u32(meta + PAGE_BYTES_AT);
     if (page_bytes < PAGE_BYTES_MIN || page_bytes > PAGE_BYTES_MAX) {
-        return true;
+        return STATUS_CORRUPT;
     }
     if (pread(fd, second, META_BYTES, page_bytes) != META_BYTES) {
-        return false;
+        return STATUS_IO;
     }
-    const uint8_t *newest = get_u64(second + TXN_AT) > get_u64(first + TXN_AT) ? second : first;
-    /* The file may have outgrown the configured map, but never the map that wrote it. */
-    const uint64_t last_page = get_u64(newest + LAST_PAGE_AT);
-    return get_u32(newest + PAGE_BYTES_AT) != page_bytes ||
-           (last_page > map_bytes / page_bytes &&
-            last_page > get_u64(newest + MAP_BYTES_AT) / page_bytes);
+    if (get_u64(second + TXN_AT) > get_u64(meta + TXN_AT)) {
+        memcpy(meta, second, META_BYTES);
+    }
+    return get_u32(meta + PAGE_BYTES_AT) == page_bytes ? STATUS_OK : STATUS_CORRUPT;
 }
 
 bool store_header_is_corrupt(const struct store_options *options)
@@ -52,21 +60,76 @@ bool store_header_is_corrupt(const struct store_options *options)
     if (fd < 0) {
         return false;
     }
-    const bool is_corrupt = header_is_corrupt(fd, options->map_bytes);
+    uint8_t meta[META_BYTES];
+    const enum status status = meta_read(fd, meta);
     (void)close(fd);
-    return is_corrupt;
+    if (status != STATUS_OK) {
+        return status == STATUS_CORRUPT;
+    }
+    /* The file may have outgrown the configured map, but never the map that wrote it. */
+    const u128 bytes = (u128)get_u64(meta + LAST_PAGE_AT) * get_u32(meta + PAGE_BYTES_AT);
+    return bytes > options->map_bytes && bytes > get_u64(meta + MAP_BYTES_AT);
 }
 
-/* With a wrong header, LMDB would write outside its copy of the page that holds this key. */
-static bool leaf_is_valid(const uint8_t *key, uint32_t page_bytes)
+/* ---- the page headers ----------------------------------------------------------------------- */
+
+static void page_push(struct buffer *unread, uint64_t number)
 {
-    if (page_bytes > sysconf(_SC_PAGESIZE)) {
-        return true; /* written on another machine: the map is not aligned to its pages */
+    if (number != UINT64_MAX) { /* the root of an empty table */
+        write_bytes(unread, &number, sizeof(number));
     }
-    const size_t offset = (uintptr_t)key % page_bytes;
-    return get_u16(key - offset + PAGE_FLAGS_AT) == LEAF_FLAGS &&
-           (size_t)get_u16(key - offset + LOWEST_ROW_AT) + ROW_HEAD_BYTES <= offset;
 }
+
+/* Also pushes the page's children, and the roots of the tables that it lists. */
+static bool page_is_valid(const uint8_t *page, size_t size, struct buffer *unread)
+{
+    const uint16_t flags = get_u16(page + FLAGS_AT);
+    const size_t offsets_end = get_u16(page + OFFSETS_END_AT);
+    const size_t lowest_row = get_u16(page + LOWEST_ROW_AT);
+    if ((flags != PAGE_BRANCH && flags != PAGE_LEAF) || offsets_end < OFFSETS_AT ||
+        offsets_end > lowest_row || lowest_row > size) {
+        return false;
+    }
+    for (size_t end = offsets_end; end >= OFFSETS_AT + sizeof(uint16_t); end -= sizeof(uint16_t)) {
+        const size_t row = get_u16(page + end - sizeof(uint16_t));
+        if (row < lowest_row || row + KEY_AT > size) {
+            return false;
+        }
+        const uint64_t row_flags = get_u16(page + row + ROW_FLAGS_AT);
+        const size_t value = row + KEY_AT + get_u16(page + row + KEY_SIZE_AT);
+        if (flags == PAGE_BRANCH) {
+            page_push(unread, row_flags << 32 | get_u32(page + row));
+        } else if (row_flags == ROW_TABLE && value + TABLE_BYTES <= size) {
+            page_push(unread, get_u64(page + value + TABLE_ROOT_AT));
+        }
+    }
+    return !unread->failed;
+}
+
+static enum status tree_check(int fd, const uint8_t meta[META_BYTES], uint64_t root,
+                              uint64_t pages_max)
+{
+    const uint32_t size = get_u32(meta + PAGE_BYTES_AT);
+    const uint64_t last_page = get_u64(meta + LAST_PAGE_AT);
+    uint8_t page[PAGE_BYTES_MAX];
+    struct buffer unread;
+    buffer_init(&unread, UNREAD_BYTES_MAX);
+    page_push(&unread, root);
+    enum status status = STATUS_OK;
+    for (uint64_t count = 0; status == STATUS_OK && unread.size > 0 && count < pages_max; count++) {
+        unread.size -= sizeof(uint64_t);
+        const uint64_t number = get_u64((const uint8_t *)unread.data + unread.size);
+        const bool exists = number <= last_page && count <= last_page;
+        const ssize_t got = exists ? pread(fd, page, size, (off_t)(number * size)) : 0;
+        if (got != size || get_u64(page) != number || !page_is_valid(page, size, &unread)) {
+            status = STATUS_CORRUPT; /* an unreadable page is lost too */
+        }
+    }
+    buffer_deinit(&unread);
+    return status;
+}
+
+/* ---- the free list -------------------------------------------------------------------------- */
 
 /* A row may have more room than its count needs. */
 static bool free_row_is_valid(MDB_val row, uint64_t last_page)
@@ -81,7 +144,7 @@ static bool free_row_is_valid(MDB_val row, uint64_t last_page)
     return valid;
 }
 
-static int free_rows_check(MDB_cursor *cursor, uint32_t page_bytes, uint64_t last_page)
+static int free_rows_check(MDB_cursor *cursor, uint64_t last_page)
 {
     MDB_val key;
     MDB_val row;
@@ -91,33 +154,45 @@ static int free_rows_check(MDB_cursor *cursor, uint32_t page_bytes, uint64_t las
             return result == MDB_NOTFOUND ? MDB_SUCCESS : result;
         }
         if (key.mv_size != sizeof(uint64_t) || get_u64(key.mv_data) <= before ||
-            !leaf_is_valid(key.mv_data, page_bytes) || !free_row_is_valid(row, last_page)) {
+            !free_row_is_valid(row, last_page)) {
             return MDB_CORRUPTED;
         }
     }
 }
 
-enum status store_free_list_check(struct store *store)
+static enum status free_list_check(struct store *store, uint64_t last_page)
 {
     MDB_txn *txn = NULL;
     int result = mdb_txn_begin(store->env, NULL, MDB_RDONLY, &txn);
     if (result != MDB_SUCCESS) {
         return store_status(result);
     }
-    MDB_envinfo info;
-    MDB_stat stat;
     MDB_cursor *cursor = NULL;
-    result = mdb_env_info(store->env, &info);
+    result = IN_LMDB(mdb_cursor_open(txn, FREE_TABLE, &cursor));
     if (result == MDB_SUCCESS) {
-        result = mdb_env_stat(store->env, &stat);
-    }
-    if (result == MDB_SUCCESS) {
-        result = IN_LMDB(mdb_cursor_open(txn, FREE_TABLE, &cursor));
-    }
-    if (result == MDB_SUCCESS) {
-        result = free_rows_check(cursor, stat.ms_psize, info.me_last_pgno);
+        result = free_rows_check(cursor, last_page);
         mdb_cursor_close(cursor);
     }
     mdb_txn_abort(txn);
     return store_status(result);
+}
+
+enum status store_pages_check(struct store *store, uint64_t pages_max)
+{
+    int fd = -1;
+    uint8_t meta[META_BYTES];
+    enum status status =
+        mdb_env_get_fd(store->env, &fd) == MDB_SUCCESS ? meta_read(fd, meta) : STATUS_IO;
+    if (status == STATUS_OK) {
+        status = tree_check(fd, meta, get_u64(meta + FREE_ROOT_AT), UINT64_MAX);
+    }
+    if (status == STATUS_OK) {
+        status = free_list_check(store, get_u64(meta + LAST_PAGE_AT));
+    }
+    if (status == STATUS_OK) {
+        status = tree_check(fd, meta, get_u64(meta + MAIN_ROOT_AT), pages_max);
+    }
+    return status != STATUS_CORRUPT ? status
+                                    : store_damaged(store, TABLE_META, NULL,
+                                                    "LMDB's free list or a page header is invalid");
 }

@@ -19,6 +19,8 @@
 
 static const char *const PART = "damage";
 
+enum { START_PAGES_MAX = 1024 }; /* each may cost a random read from the disk */
+
 void damage_require_marker(const char *name, enum status read)
 {
     if (read == STATUS_CORRUPT) {
@@ -113,6 +115,9 @@ enum exit_status damage_look(struct node *node)
 
 void damage_check(struct node *node, bool is_offered, uint64_t opening_ms)
 {
+    if (ledger_pages_check(node->ledger, START_PAGES_MAX) == STATUS_CORRUPT) {
+        node_damaged(node, ledger_damage(node->ledger));
+    }
     struct scrub *scrub = NULL;
     /* Nothing is written yet: one transaction for all, so that each step is short. */
     enum status status = scrub_open(&scrub, node->ledger, SCRUB_AT_ONCE);

@@ -214,6 +214,8 @@ static enum exit_status ledger_check(const struct config *config, const struct d
         *position = ledger_written(ledger);
     }
     status = ledger != NULL ? rows_check(ledger) : STATUS_OK;
+    status =
+        ledger != NULL && status == STATUS_OK ? ledger_pages_check(ledger, UINT64_MAX) : status;
     status = ledger != NULL && status == STATUS_OK ? erasures_check(path, ledger) : status;
     if (status == STATUS_CORRUPT) {
         result = failed(status, path, ledger_damage(ledger), error, error_size);

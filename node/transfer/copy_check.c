@@ -59,6 +59,7 @@ enum exit_status copy_check(const char *dir, uint64_t map_bytes, const struct po
     struct position position;
     enum exit_status found = EXIT_DONE;
     status = scrub_all(ledger, &position);
+    status = status == STATUS_OK ? ledger_pages_check(ledger, UINT64_MAX) : status;
     if (status != STATUS_OK) {
         log_warn(PART, "the copy %s: %s: %s",
                  status == STATUS_CORRUPT ? "is corrupt" : "cannot be checked", status_text(status),

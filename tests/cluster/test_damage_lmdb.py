@@ -4,9 +4,12 @@ import pathlib
 import random
 import struct
 
+from book import posted
 from cluster import wait_until
 from corruption import PAYMENTS, filled, ledger_file
+from exit_statuses import DATA_STATUS
 from harness import case
+from node_logs import logged
 from rollback import pay, rest
 
 REAL_TIMEOUTS = True
@@ -25,7 +28,7 @@ def number(data, offset, form="<Q"):
 
 
 def flip(path, part, offset, bit):
-    data = bytearray(path.read_bytes())
+    data = path.read_bytes()
     size = number(data, PAGE_BYTES, "<I")
     meta = max((0, size), key=lambda page: number(data, page + TXN))
     free, main = (number(data, meta + root) * size for root in (FREE_ROOT, MAIN_ROOT))
@@ -34,8 +37,12 @@ def flip(path, part, offset, bit):
     start = {"meta": meta, "main": main, "free": free,
              "branch": tables["payments"] * size, "leaf": tables["meta"] * size,
              "row": free + number(data, free + FIRST_ROW, "<H")}[part]
-    data[start + offset + bit // 8] ^= 1 << bit % 8
-    path.write_bytes(data)
+    with path.open("r+b") as file:
+        file.write(bytes([data[file.seek(start + offset + bit // 8)] ^ 1 << bit % 8]))
+
+
+def check(cluster, node):
+    return cluster.daemon("check", "--full", "--config", cluster.config, "--node", str(node))
 
 
 async def heals_after(run, *place):
@@ -56,8 +63,7 @@ async def heals_after(run, *place):
         assert "result" in cluster.post(victim, "event.list", {"limit": 1000})
         await rest(cluster, victim)
         # A commit can turn the flip into corrupt rows, which the next start must repair.
-        checked = cluster.daemon("check", "--full", "--config", cluster.config,
-                                 "--node", str(victim))
+        checked = check(cluster, victim)
         assert checked.returncode == 0, checked.stderr
         return True
 
@@ -83,6 +89,62 @@ async def a_corrupt_free_list_is_repaired(run):
 async def a_corrupt_page_header_is_repaired(run):
     for part, bit in (("main", DIRTY), ("leaf", DIRTY), ("branch", OVERFLOW), ("free", OVERFLOW)):
         await heals_after(run, part, PAGE_FLAGS, bit)
+
+
+@case(90, long_only=True)
+async def a_crash_of_the_writer_marks_the_ledger(run):
+    """The next start of a large ledger would not reach the page."""
+    cluster, book, account = await filled(run)
+    for victim, part in ((2, "main"), (3, "leaf")):
+        await cluster.lead(1)
+        await rest(cluster, victim)
+        cluster.start(victim)
+        await cluster.wait_leader()
+        cluster.nodes[victim].expected_end = True
+        flip(pathlib.Path(ledger_file(cluster, victim)), part, PAGE_FLAGS, DIRTY)
+        await pay(await run.client(cluster, 1), book, account, 1)
+        await cluster.wait_exit(victim, 40)
+        assert pathlib.Path(cluster.data_dir(victim), "damaged").exists()
+        cluster.start(victim)
+        await cluster.wait_leader(60)
+
+
+@case(90, long_only=True)
+async def the_log_must_still_reach_a_ledger_with_a_corrupt_free_list(run):
+    cluster, _, _ = await filled(run)
+    await rest(cluster, *cluster.nodes)
+    flip(pathlib.Path(ledger_file(cluster, 1)), "row", FREE_PAGE, 39)
+    cluster.start(1)
+    await logged(cluster, 1, "fetch: state transfer from node")
+    assert pathlib.Path(cluster.data_dir(1), "log-index").exists()
+    cluster.start(2, 3)
+    await cluster.wait_leader(60)
+
+
+async def rebuilds_beside_an_older_peer(run, *place):
+    cluster, book, account = await filled(run)
+    await cluster.lead(1)
+    await rest(cluster, 3)
+    await pay(await run.client(cluster, 1), book, account, 1)
+    await cluster.wait_equal()
+    await rest(cluster, 2, 1)
+    flip(pathlib.Path(ledger_file(cluster, 2)), *place)
+    assert check(cluster, 2).returncode == DATA_STATUS
+    pathlib.Path(cluster.data_dir(2), "damaged").touch()  # as the crash of a write does
+    cluster.start(2, 3)
+    client = await run.client(cluster, await cluster.wait_leader(60))
+    assert await posted(client, account) == PAYMENTS + 1
+    assert "from its own journal" in cluster.log_text(2)
+
+
+@case(150, long_only=True)
+async def without_a_peer_a_corrupt_free_list_is_rebuilt(run):
+    await rebuilds_beside_an_older_peer(run, "row", FREE_PAGE, 39)
+
+
+@case(150, long_only=True)
+async def without_a_peer_a_corrupt_page_header_is_rebuilt(run):
+    await rebuilds_beside_an_older_peer(run, "leaf", PAGE_FLAGS, DIRTY)
 
 
 @case(150, long_only=True)
