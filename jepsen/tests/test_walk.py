@@ -16,6 +16,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from jepsen.walk import batch, checks, disk, ending, files, plan, runbooks  # noqa: E402
 from jepsen.walk.checks import Ack, Failure, Fault  # noqa: E402
+from jepsen.walk.world import World  # noqa: E402
 
 FIRST, SECOND, THIRD = (str(uuid.UUID(int=number << 100)) for number in (1, 2, 3))
 ACK = Ack(FIRST, seq=1, term=2, time=5.0, conditional=True)
@@ -58,6 +59,17 @@ class Removal(unittest.IsolatedAsyncioTestCase):
             for _ in range(proceeds):
                 end._after_proceed(absent)
             self.assertEqual(world.shut_down.call_args_list, [mock.call(["removed"])] * stops)
+
+    async def test_its_machine_may_carry_out_the_operators_proceed(self):
+        for proceeds, successor, losses in ((1, "removed", 1), (0, "removed", 0), (1, "member", 0)):
+            nodes = {"removed": mock.Mock(), "member": mock.Mock()}
+            world = mock.Mock(nodes=[nodes["member"]], rivals=set(),
+                              counts={"proceed": proceeds, "forced vote": 0})
+            world.successor.return_value = nodes[successor]
+            former = mock.Mock(process=None, is_removed=False)
+            former.new_lines.return_value = ["the running nodes get their votes without a leader"]
+            World._supervise_former(world, former)
+            self.assertEqual(world._go_on.call_count, losses)
 
 
 class Strays(unittest.TestCase):

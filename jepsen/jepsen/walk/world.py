@@ -440,6 +440,11 @@ class World:
             former.is_removed |= "this node was removed" in line
             if "Assertion" in line:
                 raise Failure("assertion", f"{former}: {line}")
+            # A removed machine may have the longest log when the operator accepts a loss.
+            if "the running nodes get their votes" in line and self.counts["proceed"] and \
+                    node not in self.nodes and former not in self.rivals:
+                self.counts["forced vote"] += 1
+                self._go_on()
         if status is not None:
             self.note(f"{former} exited with status {status}")
             if status not in (KEEPS_LOST_PAYMENTS, BAD_CONFIG) and \
