@@ -68,6 +68,8 @@ class Disk:
 
     def orderly(self):
         """Unmounts so that everything is flushed, and comes up again."""
+        # An unmount flushes nothing while another mount namespace has a copy of the mount.
+        subprocess.run(["sync", "--file-system", self.mountpoint], check=False, capture_output=True)
         subprocess.run(["umount", self.mountpoint], check=False, capture_output=True)
         self.revive()
 
