@@ -122,7 +122,7 @@ static enum status tree_check(int fd, const uint8_t meta[META_BYTES], uint64_t r
         const bool exists = number <= last_page && count <= last_page;
         const ssize_t got = exists ? pread(fd, page, size, (off_t)(number * size)) : 0;
         if (got != size || get_u64(page) != number || !page_is_valid(page, size, &unread)) {
-            status = STATUS_CORRUPT; /* an unreadable page is lost too */
+            status = got < 0 ? STATUS_IO : STATUS_CORRUPT;
         }
     }
     buffer_deinit(&unread);

@@ -115,6 +115,7 @@ enum exit_status damage_look(struct node *node)
 
 void damage_check(struct node *node, bool is_offered, uint64_t opening_ms)
 {
+    /* A failed read proves nothing. If it lasts, LMDB meets it as SIGBUS. */
     if (ledger_pages_check(node->ledger, START_PAGES_MAX) == STATUS_CORRUPT) {
         node_damaged(node, ledger_damage(node->ledger));
     }
