@@ -290,6 +290,9 @@ async def sweep(run: Run, procedure: Procedure) -> None:
         queue = list(points)
         await asyncio.gather(*(work(lane, queue) for lane in lanes))
     assert not failures, f"killed after {[point for point, _ in failures]}: {failures[0][1]}"
-    assert (procedure.reaches, 1) not in missed and 4 * len(missed) <= len(points), missed
+    # Each further election of the first run adds writes of the term and vote.
+    regular = [name for name, count in missed
+               if count == 1 or not name.startswith(("write raft/metadata", "write raft/owner"))]
+    assert (procedure.reaches, 1) not in missed and 4 * len(regular) <= len(points), missed
     run.note(f"{len(points) - len(missed)} kills, {len(missed)} operations did not recur; "
              f"--long has {len(every_point)} points")
