@@ -204,23 +204,6 @@ static bool may_gain_a_vote(const struct consensus_members *members,
            (node->stands_aside || (has_replaced && members_lives(members, node->id) == 0));
 }
 
-/*
- * Only the node that makes the change has its entry, so it must be able to lead. A non-voter
- * therefore adds just itself, which is an ordinary single change. As leader it replaces the rest.
- */
-static void own_vote_add(struct plan *plan, const struct consensus_members *members,
-                         uint64_t own_id)
-{
-    struct consensus_voters *voters = &plan->forced.voters;
-    voters->count = 0;
-    for (uint32_t i = 0; i < members->count; i++) {
-        if (members->list[i].role == MEMBER_VOTER || members->list[i].raft_id == own_id) {
-            voters->raft_ids[voters->count++] = members->list[i].raft_id;
-        }
-    }
-    plan->gained = 1;
-}
-
 /* An old incarnation never votes again, so every quorum of `members` overlaps every new one. */
 static struct plan plan_make(const struct consensus_members *members,
                              const struct members_view *view)
@@ -256,10 +239,6 @@ static struct plan plan_make(const struct consensus_members *members,
     forced->all_run = forced->absent == 0;
     forced->absent = forced->all_run ? replaced : forced->absent;
     forced->is_lossless = forced->is_lossless && forced->all_run && 2 * plan.up == voters->count;
-    if (forced->is_lossless && consensus_is_member(members, view->own_id) &&
-        !consensus_voters_have(voters, view->own_id)) {
-        own_vote_add(&plan, members, view->own_id);
-    }
     for (uint32_t i = 0; i < view->nodes_count && voters->count % 2 == 0; i++) {
         if (may_gain_a_vote(members, &view->nodes[i], replaced != 0) && !forced->is_lossless) {
             voters->raft_ids[voters->count++] = view->nodes[i].raft_id;

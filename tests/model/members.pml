@@ -11,19 +11,11 @@
  * NO_MARKER       a log that lost a change goes by the voters that it still has
  * EARLY_CHANGE    the voters change while earlier entries are not committed
  * COPY_IS_FAULTY  a sound node with a copied directory is not awaited
- * LOST_DISK       one of two voters loses its disk, and the non-voter has the longest log
- * STAYS_ASIDE     that non-voter changes the voters without becoming one
  * WITNESS         fails when three voters have committed an entry, to show that this can happen
  */
 #define NODES 3
 #define ENTRIES 3
-#ifdef LOST_DISK
-#define TERMS 3
-#define FORCED_TERM 2 /* no election uses it */
-#else
 #define TERMS 2
-#define FORCED_TERM 0
-#endif
 #define NOBODY NODES
 #define BIT(n) (1 << (n))
 #define SIZE(s) (((s) & 1) + ((s) >> 1 & 1) + ((s) >> 2 & 1))
@@ -58,8 +50,6 @@ byte change_at, change_before, change_after, before_index;
 byte safe_end; /* it votes only for a log that reaches this; 0: no restriction */
 byte crash_term;
 
-byte lost; /* the node whose disk is gone, as a set */
-
 byte n, t, k, heard; /* the choices of one step */
 hidden byte i, j, count, others, longest, is_enough, set;
 
@@ -71,8 +61,7 @@ hidden byte i, j, count, others, longest, is_enough, set;
 #else
 #define ALLOWS(v) (v != FAULTY || END(disk[n]) >= safe_end)
 #endif
-#define GRANTS(v) (!(lost & BIT(v)) && t != FORCED_TERM && \
-                   term[v] == t && END(disk[v]) <= END(disk[n]) && ALLOWS(v))
+#define GRANTS(v) (term[v] == t && END(disk[v]) <= END(disk[n]) && ALLOWS(v))
 #ifdef COPY_IS_FAULTY
 #define STANDS_ASIDE(v) true
 #else
@@ -222,24 +211,6 @@ inline report() {
     skip
 }
 
-/* Node n has no vote, and voter k stays. A lost sole voter is beyond the fault model. */
-#define MAY_FORCE (!lost && newest == 1 && MAX(t, term[k]) < FORCED_TERM && k != n && \
-                   VOTERS(disk[n]) == 7 - BIT(n) && END(disk[n]) >= END(disk[k]) && \
-                   LENGTH(disk[n]) < ENTRIES && VOTERS_AT(sent[1], 2) != 7 - BIT(n) - BIT(k) && \
-                   VOTERS_AT(sent[1], 3) != 7 - BIT(n) - BIT(k))
-
-inline force() {
-    lost = 7 - BIT(n) - BIT(k);
-    leader[1] = NOBODY;
-    term[n] = FORCED_TERM;
-    set = VOTERS(disk[n]);
-#ifndef STAYS_ASIDE
-    set = set | BIT(n);
-#endif
-    disk[n] = disk[n] | (FORCED_TERM << 4 | set) << 8 * LENGTH(disk[n]);
-    assert(set & BIT(n)) /* no other node has the entry, so only this one can be elected */
-}
-
 /* Also clears what can no longer matter, so that equal states look equal. */
 inline finish_step() {
     assert(UP_TO(sent[newest], LENGTH(committed)) == committed);
@@ -265,7 +236,7 @@ active proctype cluster() {
         choose(n, 0, last_node);
         t = term[n];
         if
-        :: sent[t] && !(lost & BIT(n)) -> choose(k, 1, ENTRIES); d_step { store() }
+        :: sent[t] -> choose(k, 1, ENTRIES); d_step { store() }
         :: d_step { leader[t] == n && LENGTH(sent[t]) < ENTRIES -> append() }
         :: leader[t] == n && LENGTH(sent[t]) < ENTRIES && HAS_EPOCH && MAY_CHANGE ->
             choose(k, 1, last_node);
@@ -274,9 +245,6 @@ active proctype cluster() {
 #ifdef SAME_TERM
         :: t == newest && leader[t] == NOBODY && IS_SOLE(n) && !reused ->
             d_step { reused = 1; lead() }
-#endif
-#ifdef LOST_DISK
-        :: choose(k, 0, last_node); d_step { WHEN(MAY_FORCE, force()); skip }
 #endif
 #if FAULTY != NOBODY
         :: n == FAULTY && safe_end ->
