@@ -232,7 +232,7 @@ enum status store_found_damage(struct store_txn *txn, enum table table, struct t
 
 /*
  * Checks what only a writer would meet: LMDB's free list, and the headers of up to `pages_max`
- * pages of the tables. No process may write meanwhile. STATUS_CORRUPT, STATUS_IO.
+ * pages of the tables. No process may write meanwhile. STATUS_CORRUPT, STATUS_IO, STATUS_NO_MEMORY.
  */
 enum status MUST_CHECK store_pages_check(struct store *store, uint64_t pages_max);
 

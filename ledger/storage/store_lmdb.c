@@ -103,7 +103,7 @@ static bool page_is_valid(const uint8_t *page, size_t size, struct buffer *unrea
             page_push(unread, get_u64(page + value + TABLE_ROOT_AT));
         }
     }
-    return !unread->failed;
+    return true;
 }
 
 static enum status tree_check(int fd, const uint8_t meta[META_BYTES], uint64_t root,
@@ -116,7 +116,8 @@ static enum status tree_check(int fd, const uint8_t meta[META_BYTES], uint64_t r
     buffer_init(&unread, UNREAD_BYTES_MAX);
     page_push(&unread, root);
     enum status status = STATUS_OK;
-    for (uint64_t count = 0; status == STATUS_OK && unread.size > 0 && count < pages_max; count++) {
+    for (uint64_t count = 0;
+         status == STATUS_OK && !unread.failed && unread.size > 0 && count < pages_max; count++) {
         unread.size -= sizeof(uint64_t);
         const uint64_t number = get_u64((const uint8_t *)unread.data + unread.size);
         const bool exists = number <= last_page && count <= last_page;
@@ -124,6 +125,9 @@ static enum status tree_check(int fd, const uint8_t meta[META_BYTES], uint64_t r
         if (got != size || get_u64(page) != number || !page_is_valid(page, size, &unread)) {
             status = got < 0 ? STATUS_IO : STATUS_CORRUPT;
         }
+    }
+    if (unread.failed) { /* only a cycle of pages reaches the limit */
+        status = unread.size > UNREAD_BYTES_MAX / 2 ? STATUS_CORRUPT : STATUS_NO_MEMORY;
     }
     buffer_deinit(&unread);
     return status;
