@@ -72,19 +72,50 @@ static uint64_t ledger_to_fetch(const struct node *node, uint64_t now_ns)
     return index > end_of(node).index ? index : 0;
 }
 
+/*
+ * Is this a non-voter whose log continues `end` in the same term, without a change of the members?
+ * Then only these voters can have committed its further entries.
+ */
+static bool only_follows(const struct peer_log *log, struct consensus_end end,
+                         const struct consensus_voters *voters)
+{
+    const uint64_t last_change = log->members_index != 0 ? log->members_index : log->end.index;
+    bool follows = log->end.term == end.term && last_change <= end.index &&
+                   log->committed.index <= end.index && voters->count != 0 &&
+                   log->voters.count == voters->count &&
+                   !consensus_voters_have(voters, log->raft_id);
+    for (uint32_t i = 0; i < voters->count; i++) {
+        follows = follows && consensus_voters_have(&log->voters, voters->raft_ids[i]);
+    }
+    return follows;
+}
+
+/* A node that gets no vote could not lead, and the intact voters have every committed entry. */
+static bool is_passed_over(const struct node *node, const struct members_forced *plan,
+                           const struct peer_state *peer)
+{
+    if (!plan->is_lossless || rejoin_copy(node) != 0 || !node->votes || is_log_behind(node) ||
+        consensus_voters_have(&plan->voters, peer->log.raft_id) || !promote_vouches(node, peer)) {
+        return false;
+    }
+    const struct consensus_voters voters = consensus_voters(node->consensus);
+    return only_follows(&peer->log, end_of(node), &voters);
+}
+
 /* Of equal logs, the one with the lowest node number counts as the longest. */
-static bool has_longest_log(const struct node *node, uint64_t now_ns)
+static bool has_longest_log(const struct node *node, const struct members_forced *plan,
+                            uint64_t now_ns)
 {
     const struct consensus_end own = end_of(node);
-    bool is_longest =
-        own.index != 0 && ledger_thread_position(node->ledger_thread).index <= own.index;
+    bool is_longest = ledger_thread_position(node->ledger_thread).index <= own.index;
     for (uint32_t i = 0; i < node->peers_count && !MUTANT("any-log-promotes"); i++) {
         const struct peer_state *peer = &node->peers[i];
         const bool is_longer = is_log_behind(node)   ? peer->log.end.index >= own.index
                                : peer->id < node->id ? !consensus_end_before(&peer->log.end, &own)
                                                      : consensus_end_before(&own, &peer->log.end);
         const bool is_ahead = peer->log.end.index != 0 && peer->status.index > own.index;
-        is_longest = is_longest && !(peer_reachable(peer, now_ns) && (is_longer || is_ahead));
+        const bool counts = is_longer && !is_passed_over(node, plan, peer);
+        is_longest = is_longest && !(peer_reachable(peer, now_ns) && (counts || is_ahead));
     }
     return is_longest;
 }
@@ -94,8 +125,9 @@ bool promote_vouches(const struct node *node, const struct peer_state *peer)
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *other = &node->peers[i];
-        if (peer_reachable(other, now_ns) ? consensus_end_before(&peer->log.end, &other->log.end)
-                                          : rejoin_ask_of(node, other) == NULL) {
+        const bool knows_more = consensus_end_before(&peer->log.end, &other->log.end) &&
+                                !only_follows(&other->log, peer->log.end, &peer->log.voters);
+        if (peer_reachable(other, now_ns) ? knows_more : rejoin_ask_of(node, other) == NULL) {
             return false;
         }
     }
@@ -118,8 +150,7 @@ static struct consensus_voters lost_voters(const struct node *node, uint64_t now
 
 static struct members_forced plan_make(const struct node *node, uint64_t now_ns)
 {
-    if (node_leader_is_known(node, now_ns) || !told_takes_part(node) ||
-        !has_longest_log(node, now_ns)) {
+    if (node_leader_is_known(node, now_ns) || !told_takes_part(node) || end_of(node).index == 0) {
         return (struct members_forced){0};
     }
     struct members_view view = {.own_id = datadir_identity(node->dir)->raft_id,
@@ -143,7 +174,9 @@ static struct members_forced plan_make(const struct node *node, uint64_t now_ns)
     const bool awaits = awaits_ledger(node);
     plan.awaits_rejoin = plan.awaits_rejoin || awaits;
     plan.is_lossless = plan.is_lossless && !awaits && ledger_to_fetch(node, now_ns) == 0;
-    return plan;
+    const bool stands_aside = plan.is_lossless && !consensus_voters_have(&plan.voters, view.own_id);
+    return !stands_aside && has_longest_log(node, &plan, now_ns) ? plan
+                                                                 : (struct members_forced){0};
 }
 
 static bool has_lasted(const struct node *node, uint64_t ms)

@@ -11,7 +11,7 @@ REAL_TIMEOUTS = True
 
 
 @case(150, long_only=True)
-async def it_takes_a_vote_and_the_cluster_heals(run):
+async def the_intact_voter_heals_the_cluster(run):
     """The leader dies between the removal of the old node 1 and the promotion of the new one.
     Of the equal logs that remain, the one with the lower number counts as the longest."""
     ledger = await Ledger.start(run)
@@ -26,6 +26,6 @@ async def it_takes_a_vote_and_the_cluster_heals(run):
     assert await cluster.wait_exit(3, 40) == -signal.SIGKILL
     join(cluster, 3)
     await all_spare(cluster, 30)
-    assert "half of the voters have lost their disks" in cluster.log_text(1)
+    assert "half of the voters have lost their disks" in cluster.log_text(2)
     await ledger.pay()
     await ledger.check()

@@ -11,11 +11,21 @@
  * NO_MARKER       a log that lost a change goes by the voters that it still has
  * EARLY_CHANGE    the voters change while earlier entries are not committed
  * COPY_IS_FAULTY  a sound node with a copied directory is not awaited
+ * LOST_DISK       one of two voters is replaced, and the other gives the new disk its vote
+ * LONGEST_FORCES  the non-voter does so if it has the longest log
+ * TAKES_VOTE      that non-voter gives the vote to itself instead
+ * ANY_LOG         the voter ignores the third node's log even if it has other voters
  * WITNESS         fails when three voters have committed an entry, to show that this can happen
  */
 #define NODES 3
 #define ENTRIES 3
+#ifdef LOST_DISK
+#define TERMS 3
+#define FORCED_TERM 2 /* no election uses it */
+#else
 #define TERMS 2
+#define FORCED_TERM 0
+#endif
 #define NOBODY NODES
 #define BIT(n) (1 << (n))
 #define SIZE(s) (((s) & 1) + ((s) >> 1 & 1) + ((s) >> 2 & 1))
@@ -50,6 +60,8 @@ byte change_at, change_before, change_after, before_index;
 byte safe_end; /* it votes only for a log that reaches this; 0: no restriction */
 byte crash_term;
 
+byte replaced; /* as a set */
+
 byte n, t, k, heard; /* the choices of one step */
 hidden byte i, j, count, others, longest, is_enough, set;
 
@@ -61,7 +73,8 @@ hidden byte i, j, count, others, longest, is_enough, set;
 #else
 #define ALLOWS(v) (v != FAULTY || END(disk[n]) >= safe_end)
 #endif
-#define GRANTS(v) (term[v] == t && END(disk[v]) <= END(disk[n]) && ALLOWS(v))
+#define GRANTS(v) (!(replaced & BIT(v)) && t != FORCED_TERM && \
+                   term[v] == t && END(disk[v]) <= END(disk[n]) && ALLOWS(v))
 #ifdef COPY_IS_FAULTY
 #define STANDS_ASIDE(v) true
 #else
@@ -211,6 +224,37 @@ inline report() {
     skip
 }
 
+/* Nodes n and k stay. A lost sole voter is beyond the fault model. */
+#define THIRD (7 - BIT(n) - BIT(k))
+#define MAY_REPLACE (!replaced && newest == 1 && MAX(t, term[k]) < FORCED_TERM && k != n && \
+                     LENGTH(disk[n]) < ENTRIES && VOTERS_AT(sent[1], 2) != THIRD && \
+                     VOTERS_AT(sent[1], 3) != THIRD)
+#if defined(LONGEST_FORCES)
+#define MAY_FORCE (VOTERS(disk[n]) == 7 - BIT(n) && END(disk[n]) >= END(disk[k]))
+#elif defined(ANY_LOG)
+#define MAY_FORCE (VOTERS(disk[n]) == 7 - BIT(k))
+#else
+#define MAY_FORCE (VOTERS(disk[n]) == 7 - BIT(k) && \
+                   (END(disk[n]) >= END(disk[k]) || VOTERS(disk[n]) == VOTERS(disk[k])))
+#endif
+
+/*
+ * The new disk grants every vote, so the entry leaves it out. The old machine may go on paying with
+ * the same voters. With others it would be a second history, which the fences handle.
+ */
+inline force() {
+    replaced = THIRD;
+    WHEN(VOTERS(sent[1]) != VOTERS(disk[n]), leader[1] = NOBODY);
+    term[n] = FORCED_TERM;
+#ifdef TAKES_VOTE
+    set = 7;
+#else
+    set = VOTERS(disk[n]) - replaced;
+#endif
+    disk[n] = disk[n] | (FORCED_TERM << 4 | set) << 8 * LENGTH(disk[n]);
+    assert(set & BIT(n)) /* no other node has the entry, so only this one can be elected */
+}
+
 /* Also clears what can no longer matter, so that equal states look equal. */
 inline finish_step() {
     assert(UP_TO(sent[newest], LENGTH(committed)) == committed);
@@ -238,13 +282,16 @@ active proctype cluster() {
         if
         :: sent[t] -> choose(k, 1, ENTRIES); d_step { store() }
         :: d_step { leader[t] == n && LENGTH(sent[t]) < ENTRIES -> append() }
-        :: leader[t] == n && LENGTH(sent[t]) < ENTRIES && HAS_EPOCH && MAY_CHANGE ->
+        :: leader[t] == n && LENGTH(sent[t]) < ENTRIES && HAS_EPOCH && MAY_CHANGE && !replaced ->
             choose(k, 1, last_node);
             d_step { append() }
         :: d_step { t > newest && VOTERS(disk[n]) & BIT(n) && GRANTS(n) -> elect() }
 #ifdef SAME_TERM
         :: t == newest && leader[t] == NOBODY && IS_SOLE(n) && !reused ->
             d_step { reused = 1; lead() }
+#endif
+#ifdef LOST_DISK
+        :: choose(k, 0, last_node); d_step { WHEN(MAY_REPLACE && MAY_FORCE, force()); skip }
 #endif
 #if FAULTY != NOBODY
         :: n == FAULTY && safe_end ->
