@@ -191,6 +191,7 @@ class World:
     def forget_stray(self, node: Machine) -> None:
         self.require_preserved(node)
         del self.strays[node]
+        self.unconvinced.discard(node)
         self.rivals.discard(node)
 
     def add_fault(self, node: Machine, kind: str, text: str, dropped: bytes = b"",
