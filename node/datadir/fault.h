@@ -29,7 +29,7 @@ void fault_discard_in(int dir_fd);
 void fault_log_index(uint64_t index);
 
 /* While this thread only reads the ledger, its crashes are taken for the ledger's damage too
- * (after fault_watch). A crash inside LMDB always is. */
+ * (after fault_watch). So is a crash while LMDB reads, writes or commits rows. */
 void fault_suspect(bool ledger);
 
 #endif
