@@ -240,7 +240,8 @@ static struct plan plan_make(const struct consensus_members *members,
     forced->absent = forced->all_run ? replaced : forced->absent;
     forced->is_lossless = forced->is_lossless && forced->all_run && 2 * plan.up == voters->count;
     for (uint32_t i = 0; i < view->nodes_count && voters->count % 2 == 0; i++) {
-        if (may_gain_a_vote(members, &view->nodes[i], replaced != 0) && !forced->is_lossless) {
+        const bool is_needed = !forced->is_lossless || view->nodes[i].raft_id == view->own_id;
+        if (is_needed && may_gain_a_vote(members, &view->nodes[i], replaced != 0)) {
             voters->raft_ids[voters->count++] = view->nodes[i].raft_id;
             plan.gained++;
         }
@@ -286,6 +287,13 @@ static struct consensus_members later_members(const struct consensus_members *me
     return has_new_disk ? later : *members;
 }
 
+/* Only this node has the entry, so it must be able to lead. */
+static struct members_forced if_electable(const struct plan *plan, const struct members_view *view)
+{
+    return consensus_voters_have(&plan->forced.voters, view->own_id) ? plan->forced
+                                                                     : (struct members_forced){0};
+}
+
 struct members_forced members_force(const struct consensus_members *members,
                                     const struct members_view *view)
 {
@@ -294,14 +302,11 @@ struct members_forced members_force(const struct consensus_members *members,
         return (struct members_forced){0};
     }
     if (gives_quorum(&plan)) {
-        return plan.forced;
+        return if_electable(&plan, view);
     }
     const struct consensus_members later = later_members(members, view);
     struct plan next = plan_make(&later, view);
     next.forced.is_lossless = false;
     next.forced.absent = next.forced.absent != 0 ? next.forced.absent : plan.forced.absent;
-    /* Only this node has the entry, so it must be able to lead. */
-    return gives_quorum(&next) && consensus_voters_have(&next.forced.voters, view->own_id)
-               ? next.forced
-               : (struct members_forced){0};
+    return gives_quorum(&next) ? if_electable(&next, view) : (struct members_forced){0};
 }

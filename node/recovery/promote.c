@@ -2,7 +2,8 @@
  * A node that has rejoined, or must rejoin, gets its vote from a leader. If a voter is absent too,
  * there is no quorum to elect one. On the operator's command, the node with the longest reachable
  * log then gives the vote itself (members_force). Entries that only absent nodes have are lost.
- * Where nothing can be lost, as when one of two voters has a new disk, it needs no command.
+ * Where nothing can be lost, as when one of two voters has a new disk, an intact voter needs no
+ * command.
  */
 #include "node/recovery/recovery.h"
 
@@ -11,6 +12,9 @@
 #include "node/policy/members.h"
 
 static const char *const PART = "members";
+
+/* An intact voter can force an entry at the same moment as a non-voter. Their terms must differ. */
+enum { NON_VOTER_TERMS = 1000 };
 
 struct promote {
     struct members_forced plan; /* {0}: this node can force nothing */
@@ -72,34 +76,45 @@ static uint64_t ledger_to_fetch(const struct node *node, uint64_t now_ns)
     return index > end_of(node).index ? index : 0;
 }
 
-/*
- * Is this a non-voter whose log continues `end` in the same term, without a change of the members?
- * Then only these voters can have committed its further entries.
- */
-static bool only_follows(const struct peer_log *log, struct consensus_end end,
-                         const struct consensus_voters *voters)
+static uint32_t running_count(const struct node *node, const struct consensus_voters *voters)
 {
-    const uint64_t last_change = log->members_index != 0 ? log->members_index : log->end.index;
-    bool follows = log->end.term == end.term && last_change <= end.index &&
-                   log->committed.index <= end.index && voters->count != 0 &&
-                   log->voters.count == voters->count &&
-                   !consensus_voters_have(voters, log->raft_id);
-    for (uint32_t i = 0; i < voters->count; i++) {
-        follows = follows && consensus_voters_have(&log->voters, voters->raft_ids[i]);
+    const uint64_t now_ns = clock_monotonic_ns(node->clock);
+    uint32_t count = consensus_voters_have(voters, datadir_identity(node->dir)->raft_id);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        count += peer_reachable(peer, now_ns) && consensus_voters_have(voters, peer->log.raft_id);
     }
-    return follows;
+    return count;
 }
 
-/* A node that gets no vote could not lead, and the intact voters have every committed entry. */
+/*
+ * Is this a non-voter whose entries after `end` are uncommitted, or also on a running voter? A
+ * release before 0.6.0 is excluded, because it would force an entry of the same term itself.
+ */
+static bool only_follows(const struct node *node, const struct peer_state *peer,
+                         struct consensus_end end)
+{
+    const struct peer_log *log = &peer->log;
+    return peer->history.report.run != 0 && log->voters.count != 0 &&
+           !consensus_voters_have(&log->voters, log->raft_id) &&
+           2 * running_count(node, &log->voters) >= log->voters.count &&
+           log->committed.index <= end.index && log->committed.term <= end.term;
+}
+
+/*
+ * A non-voter's entry could outrank what the intact voter still commits with the old machine. The
+ * original of a copy may still be sound, and `moved` would keep its vote.
+ */
+static bool is_automatic(const struct node *node, const struct members_forced *plan)
+{
+    return plan->is_lossless && node->votes && rejoin_copy(node) == 0 && !is_log_behind(node);
+}
+
 static bool is_passed_over(const struct node *node, const struct members_forced *plan,
                            const struct peer_state *peer)
 {
-    if (!plan->is_lossless || rejoin_copy(node) != 0 || !node->votes || is_log_behind(node) ||
-        consensus_voters_have(&plan->voters, peer->log.raft_id) || !promote_vouches(node, peer)) {
-        return false;
-    }
-    const struct consensus_voters voters = consensus_voters(node->consensus);
-    return only_follows(&peer->log, end_of(node), &voters);
+    return is_automatic(node, plan) && promote_vouches(node, peer) &&
+           only_follows(node, peer, end_of(node));
 }
 
 /* Of equal logs, the one with the lowest node number counts as the longest. */
@@ -126,7 +141,7 @@ bool promote_vouches(const struct node *node, const struct peer_state *peer)
     for (uint32_t i = 0; i < node->peers_count; i++) {
         const struct peer_state *other = &node->peers[i];
         const bool knows_more = consensus_end_before(&peer->log.end, &other->log.end) &&
-                                !only_follows(&other->log, peer->log.end, &peer->log.voters);
+                                !only_follows(node, other, peer->log.end);
         if (peer_reachable(other, now_ns) ? knows_more : rejoin_ask_of(node, other) == NULL) {
             return false;
         }
@@ -174,9 +189,7 @@ static struct members_forced plan_make(const struct node *node, uint64_t now_ns)
     const bool awaits = awaits_ledger(node);
     plan.awaits_rejoin = plan.awaits_rejoin || awaits;
     plan.is_lossless = plan.is_lossless && !awaits && ledger_to_fetch(node, now_ns) == 0;
-    const bool stands_aside = plan.is_lossless && !consensus_voters_have(&plan.voters, view.own_id);
-    return !stands_aside && has_longest_log(node, &plan, now_ns) ? plan
-                                                                 : (struct members_forced){0};
+    return has_longest_log(node, &plan, now_ns) ? plan : (struct members_forced){0};
 }
 
 static bool has_lasted(const struct node *node, uint64_t ms)
@@ -184,10 +197,9 @@ static bool has_lasted(const struct node *node, uint64_t ms)
     return clock_monotonic_ns(node->clock) - node->promote->since_ns >= ms * 1000000;
 }
 
-/* The original of a copy may still be sound, and `moved` would keep its vote. */
 static bool needs_no_command(const struct node *node)
 {
-    return node->promote->plan.is_lossless && rejoin_copy(node) == 0 && !is_log_behind(node);
+    return is_automatic(node, &node->promote->plan);
 }
 
 /* A permission must be for an absent voter. Only if there is none may it be for an old disk. */
@@ -208,7 +220,10 @@ uint32_t promote_awaited(struct node *node)
 {
     const bool waits =
         !is_permitted(node, clock_monotonic_ns(node->clock)) && !needs_no_command(node);
-    return waits && has_lasted(node, RESUME_AFTER_MS) ? node->promote->plan.absent : 0;
+    const struct members_forced *plan = &node->promote->plan;
+    /* An intact voter may be about to act without the command. */
+    const uint64_t periods = plan->is_lossless && !node->votes ? 2 : 1;
+    return waits && has_lasted(node, periods * RESUME_AFTER_MS) ? plan->absent : 0;
 }
 
 static bool is_due(struct node *node, uint64_t now_ns)
@@ -274,6 +289,7 @@ void promote_tick(struct node *node, uint64_t now_ns)
             term = peer->status.term > term ? peer->status.term : term;
         }
     }
+    term += node->votes ? 0 : NON_VOTER_TERMS;
     if (!log_reaches_ledgers(node, sender, now_ns) ||
         !consensus_force_voters(node->consensus, &promote->plan.voters, sender, term)) {
         return;

@@ -67,7 +67,7 @@ struct link_log {
     uint64_t wanted_term; /* a receiver without a leader is to enter this term; 0: none */
     bool stands_aside;    /* the sender is no voter, or suspects its own disk */
     bool is_cut_off;      /* the sender hears no quorum */
-    /* Since 0.5.0. The sender hears every node that it knows, and the receiver's log is longest. */
+    /* Since 0.5.0. The sender's result of promote_vouches for the receiver. */
     bool vouches;
     struct consensus_voters voters; /* as of `end`; none while a write is under way */
     struct lost_change lost;

@@ -13,15 +13,16 @@
  * COPY_IS_FAULTY  a sound node with a copied directory is not awaited
  * LOST_DISK       one of two voters is replaced, and the other gives the new disk its vote
  * LONGEST_FORCES  the non-voter does so if it has the longest log
- * TAKES_VOTE      that non-voter gives the vote to itself instead
- * ANY_LOG         the voter ignores the third node's log even if it has other voters
+ * TAKES_VOTE      that non-voter is the new disk, and so gets the vote
+ * ANY_LOG         the voter ignores the third node's log even if that node votes
+ * ONE_TERM        the voter ignores a non-voter's longer log only if it ends in the same term
  * WITNESS         fails when three voters have committed an entry, to show that this can happen
  */
 #define NODES 3
 #define ENTRIES 3
 #ifdef LOST_DISK
-#define TERMS 3
-#define FORCED_TERM 2 /* no election uses it */
+#define TERMS 4
+#define FORCED_TERM 3 /* no election uses it */
 #else
 #define TERMS 2
 #define FORCED_TERM 0
@@ -63,7 +64,7 @@ byte crash_term;
 byte replaced; /* as a set */
 
 byte n, t, k, heard; /* the choices of one step */
-hidden byte i, j, count, others, longest, is_enough, set;
+hidden byte i, j, count, others, longest, is_enough, set, heals;
 
 #define LEADS(t) (leader[t] != NOBODY && term[leader[t]] == t)
 #define ACKED(t, n) acked[(t) * NODES + (n)]
@@ -226,16 +227,23 @@ inline report() {
 
 /* Nodes n and k stay. A lost sole voter is beyond the fault model. */
 #define THIRD (7 - BIT(n) - BIT(k))
-#define MAY_REPLACE (!replaced && newest == 1 && MAX(t, term[k]) < FORCED_TERM && k != n && \
-                     LENGTH(disk[n]) < ENTRIES && VOTERS_AT(sent[1], 2) != THIRD && \
-                     VOTERS_AT(sent[1], 3) != THIRD)
-#if defined(LONGEST_FORCES)
-#define MAY_FORCE (VOTERS(disk[n]) == 7 - BIT(n) && END(disk[n]) >= END(disk[k]))
-#elif defined(ANY_LOG)
-#define MAY_FORCE (VOTERS(disk[n]) == 7 - BIT(k))
+#define MAY_REPLACE (!replaced && MAX(newest, MAX(t, term[k])) < FORCED_TERM && k != n && \
+                     VOTERS(committed) != THIRD && VOTERS(sent[newest]) != THIRD)
+#define IS_LONGEST(a, b) (END(disk[a]) >= END(disk[b]))
+#define LISTS(a, b) (VOTERS(disk[a]) & BIT(b))
+#if defined(ANY_LOG)
+#define PASSES_OVER(a, b) true
+#elif defined(ONE_TERM)
+#define PASSES_OVER(a, b) (!LISTS(b, b) && END(disk[a]) / 4 == END(disk[b]) / 4)
 #else
-#define MAY_FORCE (VOTERS(disk[n]) == 7 - BIT(k) && \
-                   (END(disk[n]) >= END(disk[k]) || VOTERS(disk[n]) == VOTERS(disk[k])))
+#define PASSES_OVER(a, b) (!LISTS(b, b) && LISTS(b, a))
+#endif
+#define MAY_FORCE(a, b) (VOTERS(disk[a]) == 7 - BIT(b) && (IS_LONGEST(a, b) || PASSES_OVER(a, b)))
+#define MAY_WIN(a, b) (IS_SOLE(a) || LISTS(a, a) && LISTS(a, b) && IS_LONGEST(a, b))
+#ifdef LONGEST_FORCES
+#define FORCES (VOTERS(disk[n]) == 7 - BIT(n) && IS_LONGEST(n, k))
+#else
+#define FORCES MAY_FORCE(n, k)
 #endif
 
 /*
@@ -244,15 +252,24 @@ inline report() {
  */
 inline force() {
     replaced = THIRD;
-    WHEN(VOTERS(sent[1]) != VOTERS(disk[n]), leader[1] = NOBODY);
+    for (i : 1 .. FORCED_TERM - 1) {
+        WHEN(VOTERS(sent[i]) != VOTERS(disk[n]), leader[i] = NOBODY)
+    }
     term[n] = FORCED_TERM;
 #ifdef TAKES_VOTE
-    set = 7;
+    set = 7 - replaced;
 #else
     set = VOTERS(disk[n]) - replaced;
 #endif
     disk[n] = disk[n] | (FORCED_TERM << 4 | set) << 8 * LENGTH(disk[n]);
     assert(set & BIT(n)) /* no other node has the entry, so only this one can be elected */
+}
+
+/* If the longest log names the lost node as the sole voter, that node may have paid alone. */
+inline replace() {
+    heals = MAY_WIN(n, k) || MAY_WIN(k, n) || MAY_FORCE(n, k) || MAY_FORCE(k, n);
+    WHEN(IS_LONGEST(n, k) && VOTERS(disk[n]) != THIRD, assert(heals));
+    WHEN(FORCES && LENGTH(disk[n]) < ENTRIES, force())
 }
 
 /* Also clears what can no longer matter, so that equal states look equal. */
@@ -291,7 +308,7 @@ active proctype cluster() {
             d_step { reused = 1; lead() }
 #endif
 #ifdef LOST_DISK
-        :: choose(k, 0, last_node); d_step { WHEN(MAY_REPLACE && MAY_FORCE, force()); skip }
+        :: choose(k, 0, last_node); d_step { WHEN(MAY_REPLACE, replace()); skip }
 #endif
 #if FAULTY != NOBODY
         :: n == FAULTY && safe_end ->

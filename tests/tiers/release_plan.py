@@ -168,7 +168,7 @@ def sanitizers() -> Iterator[Piece]:
 
 
 def analysis() -> Iterator[Piece]:
-    yield Piece("analysis-model", "tests/model/run", inputs=("tests/model/",), seconds=90)
+    yield Piece("analysis-model", "tests/model/run", inputs=("tests/model/",), seconds=220)
     for name, directories in (("product", builds.SOURCES), ("tests", ("tests/", "bench/",
                                                                       "jepsen/", "scripts/"))):
         yield Piece(f"analysis-{name}", f"{HUGE_PAGES} git ls-files {' '.join(directories)} | "

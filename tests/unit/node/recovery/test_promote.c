@@ -15,14 +15,14 @@ enum { TERM = 3, OWN = 50 };
 static struct consensus_voters forced;
 static struct position ledger;
 static struct snapshot_meta resumed;
+static struct consensus_members listed;
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker requires these names */
 void __wrap_consensus_members(const struct consensus *consensus, struct consensus_members *members);
 void __wrap_consensus_members(const struct consensus *consensus, struct consensus_members *members)
 {
     (void)consensus;
-    *members = (struct consensus_members){.list = {{.raft_id = 1}, {.raft_id = 2}, {.raft_id = 3}},
-                                          .count = 3};
+    *members = listed;
 }
 
 bool __wrap_consensus_force_voters(struct consensus *consensus,
@@ -33,7 +33,8 @@ bool __wrap_consensus_force_voters(struct consensus *consensus,
                                    uint64_t seen_term)
 {
     (void)consensus;
-    assert_true(peer == 2 && seen_term == TERM);
+    assert_true(peer == 2 || peer == 3);
+    assert_true(listed.list[0].role == MEMBER_VOTER ? seen_term == TERM : seen_term > TERM + 100);
     forced = *voters;
     return true;
 }
@@ -142,7 +143,94 @@ static void a_log_that_is_replaced_leaves_its_newest_members(void **state)
     ledger = (struct position){0};
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
+/* In the remaining tests node 3 runs too, and there are two voters. */
+static void wait_with(struct node_rig *rig, struct peer_log third, uint32_t periods)
+{
+    struct node *node = &rig->node;
+    node->leader = 0;
+    node->votes = listed.list[0].role == MEMBER_VOTER;
+    node->consensus->guard.stored = (struct consensus_end){TERM - 1, OWN};
+    node_peer(node, 2)->log =
+        (struct peer_log){.raft_id = NEW_ID, .stands_aside = true, .vouches = true};
+    third.raft_id = 3;
+    third.vouches = true;
+    node_peer(node, 3)->log = third;
+    forced.count = 0;
+    for (uint32_t ms = 0; ms <= periods * RESUME_AFTER_MS; ms += STATUS_PERIOD_MS) {
+        rig->now_ns += STATUS_PERIOD_MS * UINT64_C(1000000);
+        gossip_on_status(node, 2, &(struct link_status){.term = TERM});
+        gossip_on_status(node, 3, &(struct link_status){.term = TERM});
+        promote_tick(node, rig->now_ns);
+    }
+}
+
+static void an_intact_voter_passes_over_only_uncommitted_entries(void **state)
+{
+    struct node_rig *rig = *state;
+    const struct {
+        struct consensus_voters voters;
+        struct consensus_end committed;
+        uint64_t run; /* 0: an earlier release */
+        uint32_t forced;
+    } cases[] = {
+        {{{1, 2}, 2}, {TERM - 1, OWN}, 1, 2},     {{{1}, 1}, {TERM - 1, OWN}, 1, 2},
+        {{{1, 2}, 2}, {TERM - 1, OWN + 1}, 1, 0}, {{{1, 2}, 2}, {TERM, OWN}, 1, 0},
+        {{{1, 2, 3}, 3}, {TERM - 1, OWN}, 1, 0},  {{{1, 2, 4}, 3}, {TERM - 1, OWN}, 1, 0},
+        {{{2}, 1}, {TERM - 1, OWN}, 1, 0},        {{{0}, 0}, {TERM - 1, OWN}, 1, 0},
+        {{{1, 2}, 2}, {TERM - 1, OWN}, 0, 0},
+    };
+    listed.list[2].role = MEMBER_STANDBY;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const struct peer_log third = {
+            .end = {TERM, OWN + 1}, .committed = cases[i].committed, .voters = cases[i].voters};
+        node_peer(&rig->node, 3)->history.report.run = cases[i].run;
+        wait_with(rig, third, 2);
+        assert_int_equal(forced.count, cases[i].forced);
+    }
+}
+
+static void forces_only_on_command(struct node_rig *rig, uint32_t voters)
+{
+    const struct peer_log third = {.end = {TERM - 1, OWN - 1}};
+    wait_with(rig, third, 1);
+    assert_true(promote_awaited(&rig->node) == 0 && forced.count == 0);
+    wait_with(rig, third, 1);
+    assert_true(promote_awaited(&rig->node) != 0 && forced.count == 0);
+    waiver_grant(&rig->node, 2);
+    wait_with(rig, third, 1);
+    assert_true(forced.count == voters && consensus_voters_have(&forced, 1));
+}
+
+static void a_non_voter_needs_the_command(void **state)
+{
+    listed.list[0].role = MEMBER_STANDBY;
+    forces_only_on_command(*state, 3);
+}
+
+static void a_new_disk_needs_the_command(void **state)
+{
+    listed.list[0].role = MEMBER_STANDBY;
+    listed.list[1].raft_id = UINT64_C(7) << 32 | 1;
+    forces_only_on_command(*state, 2);
+}
+
+static void a_node_that_would_get_no_vote_names_no_command(void **state)
+{
+    struct node_rig *rig = *state;
+    listed.list[0].role = MEMBER_STANDBY;
+    listed.list[listed.count++].raft_id = 4;
+    wait_with(rig, (struct peer_log){.end = {TERM - 1, OWN - 1}}, 2);
+    assert_int_equal(promote_awaited(&rig->node), 0);
+}
+
+static int set_up(void **state)
+{
+    listed = (struct consensus_members){.list = {{.raft_id = 1}, {.raft_id = 2}, {.raft_id = 3}},
+                                        .count = 3};
+    return node_rig_set_up(state);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, node_rig_tear_down)
 
 int main(void)
 {
@@ -152,6 +240,10 @@ int main(void)
         TEST(the_permission_lapses_when_the_node_returns),
         TEST(a_permission_for_the_replaced_node_does_not_hide_the_absent_one),
         TEST(a_log_that_is_replaced_leaves_its_newest_members),
+        TEST(an_intact_voter_passes_over_only_uncommitted_entries),
+        TEST(a_non_voter_needs_the_command),
+        TEST(a_new_disk_needs_the_command),
+        TEST(a_node_that_would_get_no_vote_names_no_command),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
