@@ -1,19 +1,20 @@
 """One of two voters loses its disk, while a node without a vote has the longest log."""
+import pathlib
 import signal
 
+from cluster import wait_until
 from harness import case
 from health import all_spare
 from journal_transfer import killed_after
 from membership import join
-from raft_files import Ledger
+from preload import preloaded
+from raft_files import Ledger, batches, open_segment
 
 REAL_TIMEOUTS = True
 
 
-@case(150, long_only=True)
-async def the_intact_voter_heals_the_cluster(run):
-    """The leader dies between the removal of the old node 1 and the promotion of the new one.
-    Of the equal logs that remain, the one with the lower number counts as the longest."""
+async def two_voters(run):
+    """Leader 3 dies between the removal of the old node 1 and the promotion of the new one."""
     ledger = await Ledger.start(run)
     cluster = ledger.cluster
     await ledger.stop(3)
@@ -24,8 +25,41 @@ async def the_intact_voter_heals_the_cluster(run):
     await ledger.stop(1)
     join(cluster, 1)
     assert await cluster.wait_exit(3, 40) == -signal.SIGKILL
-    join(cluster, 3)
-    await all_spare(cluster, 30)
-    assert "half of the voters have lost their disks" in cluster.log_text(2)
+    return ledger
+
+
+async def heals_with_a_new_disk(ledger):
+    join(ledger.cluster, 3)
+    await all_spare(ledger.cluster, 30)
+    assert "half of the voters have lost their disks" in ledger.cluster.log_text(2)
     await ledger.pay()
     await ledger.check()
+
+
+@case(150, long_only=True)
+async def the_intact_voter_heals_the_cluster(run):
+    """Of the equal logs that remain, the one with the lower number counts as the longest."""
+    await heals_with_a_new_disk(await two_voters(run))
+
+
+@case(150, long_only=True)
+async def the_longest_log_may_end_in_a_later_term(run):
+    """Node 2 votes, and dies before it stores the first entry of the new term."""
+    ledger = await two_voters(run)
+    cluster = ledger.cluster
+    await ledger.stop(2)
+    before = batches(open_segment(cluster, 1))
+    fault = pathlib.Path(cluster.dir, "fault")
+    cluster.start(2, env={"LD_PRELOAD": preloaded(run, cluster, "tests/cluster/faulty_disk.c"),
+                          "PAYLEDGER_TEST_FAULT": str(fault)})
+    await ledger.logged(2, "serves clients", count=2)
+    fault.write_text("s")
+    cluster.start(3)
+
+    async def the_non_voter_follows():
+        return batches(open_segment(cluster, 1)) != before
+
+    await wait_until("an entry of a later term", 30, the_non_voter_follows)
+    cluster.kill(2, 3)
+    cluster.start(2)
+    await heals_with_a_new_disk(ledger)
