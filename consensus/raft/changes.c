@@ -151,7 +151,10 @@ static struct raft_entry *forced_entry(const struct raft *raft,
     return entry;
 }
 
-/* libraft takes the entry from a message, as if the peer led that term. */
+/*
+ * libraft takes the entry from a message, as if the peer led a later term. The next leader's
+ * entries then outrank an entry that another node has forced and never sent.
+ */
 bool consensus_force_voters(struct consensus *consensus, const struct consensus_voters *voters,
                             uint32_t peer, uint64_t seen_term)
 {
@@ -170,7 +173,7 @@ bool consensus_force_voters(struct consensus *consensus, const struct consensus_
         .type = RAFT_APPEND_ENTRIES,
         .server_id = raft_id,
         .server_address = address,
-        .append_entries = {.term = term,
+        .append_entries = {.term = term + RAFT_FORCED_GAP,
                            .prev_log_index = last,
                            .prev_log_term = consensus_term_at(consensus, last),
                            .entries = forced_entry(raft, voters, term),
