@@ -162,6 +162,16 @@ static bool vote_wait_blocks(const struct cluster_status *status, const struct c
            status->up > status->members / 2;
 }
 
+/* With half of the voters intact, an omitted step may be the only obstacle. */
+static const char *healing_advice(const struct cluster_status *status,
+                                  const struct cluster_node *node)
+{
+    const struct cluster_node *awaited = problems_node(status, awaited_by(node));
+    return awaited != NULL && awaited->reachable && !awaited->votes && status->members % 2 == 0
+               ? " The current cluster.conf and release on every node may also end the wait."
+               : "";
+}
+
 void problems_wait_show(struct cluster_status *status)
 {
     bool has_command = false;
@@ -182,8 +192,8 @@ void problems_wait_show(struct cluster_status *status)
                 problems_loss_write(status, awaited_by(node), loss);
             }
             (void)snprintf(status->summary, sizeof(status->summary),
-                           "Payments have stopped. N%s.%s%s%s", text + 1,
-                           loss[0] != '\0' ? " " : "", loss,
+                           "Payments have stopped. N%s.%s%s%s%s", text + 1,
+                           healing_advice(status, node), loss[0] != '\0' ? " " : "", loss,
                            lacks_vote ? " Before you go on without a node, stop every node that "
                                         "was removed or is only cut off."
                                       : "");

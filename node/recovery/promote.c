@@ -13,9 +13,6 @@
 
 static const char *const PART = "members";
 
-/* An intact voter can force an entry at the same moment as a non-voter. Their terms must differ. */
-enum { NON_VOTER_TERMS = 1000 };
-
 struct promote {
     struct members_forced plan; /* {0}: this node can force nothing */
     uint64_t since_ns;          /* the plan has been possible since then */
@@ -135,6 +132,16 @@ static bool has_longest_log(const struct node *node, const struct members_forced
     return is_longest;
 }
 
+/* A process remembers every node that it has met, also one that was removed long ago. */
+static bool may_be_member(const struct node *node, uint32_t id, const struct peer_state *peer)
+{
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    const bool is_outdated = members.settled && members.index < peer->log.members_index;
+    return config_node(node->config, id) != NULL ||
+           (members_lives(&members, id) != 0 && !is_outdated);
+}
+
 bool promote_vouches(const struct node *node, const struct peer_state *peer)
 {
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
@@ -142,7 +149,10 @@ bool promote_vouches(const struct node *node, const struct peer_state *peer)
         const struct peer_state *other = &node->peers[i];
         const bool knows_more = consensus_end_before(&peer->log.end, &other->log.end) &&
                                 !only_follows(node, other, peer->log.end);
-        if (peer_reachable(other, now_ns) ? knows_more : rejoin_ask_of(node, other) == NULL) {
+        if (peer_reachable(other, now_ns)
+                ? knows_more
+                : rejoin_ask_of(node, other) == NULL &&
+                      (knows_more || may_be_member(node, other->id, peer))) {
             return false;
         }
     }
@@ -289,7 +299,8 @@ void promote_tick(struct node *node, uint64_t now_ns)
             term = peer->status.term > term ? peer->status.term : term;
         }
     }
-    term += node->votes ? 0 : NON_VOTER_TERMS;
+    /* A voter can force an entry at the same moment as a non-voter. Their terms must differ. */
+    term += node->votes ? 0 : RAFT_FORCED_GAP / 2;
     if (!log_reaches_ledgers(node, sender, now_ns) ||
         !consensus_force_voters(node->consensus, &promote->plan.voters, sender, term)) {
         return;

@@ -133,7 +133,7 @@ void promote_open(struct node *node);
 void promote_tick(struct node *node, uint64_t now_ns);
 /* The absent voter without which this node could give the running nodes a quorum, or 0. */
 uint32_t promote_awaited(struct node *node);
-/* Whether this node hears every node that it knows, and no longer log than `peer`'s counts. */
+/* Whether this node hears every possible member, and no longer log than `peer`'s counts. */
 bool promote_vouches(const struct node *node, const struct peer_state *peer);
 /* May this quarantined peer rejoin for that, without a leader? */
 bool promote_admits(struct node *node, const struct peer_state *asker);

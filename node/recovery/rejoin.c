@@ -6,6 +6,7 @@
 
 #include "base/mutant.h"
 #include "base/system/log.h"
+#include "node/policy/members.h"
 
 #include <errno.h>
 #include <string.h>
@@ -66,11 +67,22 @@ const struct rejoin_ask *rejoin_ask_of(const struct node *node, const struct pee
     return clock_monotonic_ms(node->clock) < peer->log.asks_until_ms ? &peer->log.ask : NULL;
 }
 
+static bool is_gone(const struct node *node, const struct peer_state *peer)
+{
+    if (rejoin_ask_of(node, peer) != NULL || config_node(node->config, peer->id) != NULL) {
+        return false;
+    }
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    return members_lives(&members, peer->id) == 0;
+}
+
 uint32_t rejoin_copy(const struct node *node)
 {
     for (uint32_t i = 0; i < node->peers_count; i++) {
-        if ((node->peers[i].log.ask.flags & ASKER_IS_COPY) != 0) {
-            return node->peers[i].id;
+        const struct peer_state *peer = &node->peers[i];
+        if ((peer->log.ask.flags & ASKER_IS_COPY) != 0 && !is_gone(node, peer)) {
+            return peer->id;
         }
     }
     return 0;

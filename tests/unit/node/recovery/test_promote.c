@@ -34,7 +34,9 @@ bool __wrap_consensus_force_voters(struct consensus *consensus,
 {
     (void)consensus;
     assert_true(peer == 2 || peer == 3);
-    assert_true(listed.list[0].role == MEMBER_VOTER ? seen_term == TERM : seen_term > TERM + 100);
+    assert_true(listed.list[0].role == MEMBER_VOTER
+                    ? seen_term == TERM
+                    : seen_term > TERM && seen_term < TERM + RAFT_FORCED_GAP);
     forced = *voters;
     return true;
 }
@@ -223,6 +225,34 @@ static void a_node_that_would_get_no_vote_names_no_command(void **state)
     assert_int_equal(promote_awaited(&rig->node), 0);
 }
 
+static void an_absent_node_counts_only_if_it_may_be_a_member(void **state)
+{
+    struct node_rig *rig = *state;
+    struct node *node = &rig->node;
+    struct peer_state *asker = node_peer(node, 3);
+    assert_false(promote_vouches(node, asker));
+    wait_with(rig, (struct peer_log){.end = {TERM, OWN}}, 1);
+    struct peer_state *absent = node_meet(node, 4);
+    assert_true(promote_vouches(node, asker));
+    absent->log.end = (struct consensus_end){TERM, OWN + 1};
+    assert_false(promote_vouches(node, asker));
+    absent->log.end.index = OWN;
+    listed.list[listed.count++].raft_id = 4;
+    listed.settled = true;
+    assert_false(promote_vouches(node, asker));
+    asker->log.members_index = listed.index + 1;
+    assert_true(promote_vouches(node, asker));
+}
+
+static void the_copy_of_a_removed_node_is_forgotten(void **state)
+{
+    struct node *node = &((struct node_rig *)*state)->node;
+    node_meet(node, 4)->log.ask.flags = ASKER_IS_COPY;
+    assert_int_equal(rejoin_copy(node), 0);
+    listed.list[listed.count++].raft_id = 4;
+    assert_int_equal(rejoin_copy(node), 4);
+}
+
 static int set_up(void **state)
 {
     listed = (struct consensus_members){.list = {{.raft_id = 1}, {.raft_id = 2}, {.raft_id = 3}},
@@ -244,6 +274,8 @@ int main(void)
         TEST(a_non_voter_needs_the_command),
         TEST(a_new_disk_needs_the_command),
         TEST(a_node_that_would_get_no_vote_names_no_command),
+        TEST(an_absent_node_counts_only_if_it_may_be_a_member),
+        TEST(the_copy_of_a_removed_node_is_forgotten),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
