@@ -32,6 +32,7 @@ struct walk {
     struct digest members; /* of the newest change of the members */
     uint64_t differs_seq;  /* the newest digest that could be compared is not the ledger's */
     uint64_t shared_seq;   /* the ledger's records up to here were made by this log's entries */
+    uint64_t covered_term; /* for audit_covered_term */
     enum status status;    /* of the first finding */
     char finding[FINDING_BYTES];
 };
@@ -175,6 +176,11 @@ static void commands_take(struct audit *audit, const struct entry_header *header
     }
     walk->next_seq = header->first_seq + header->count;
     walk->time_ns = header->time_ns;
+    const bool has_index = walk->status == STATUS_OK && audit->after_gap == NULL;
+    if (header->first_seq <= audit->position.seq ||
+        (has_index && walk->index <= audit->position.index)) {
+        walk->covered_term = header->term;
+    }
     if (audit->is_applied && walk->index <= audit->position.index &&
         walk->next_seq > audit->position.seq + 1) {
         seq_differs(audit);
@@ -457,6 +463,20 @@ enum status audit_run(const struct datadir *dir, struct ledger *ledger, enum aud
                             ledger_written(ledger).index > copied;
     return audit_path(datadir_path(dir), NULL, datadir_identity(dir), ledger, is_applied, mode, end,
                       error, error_size);
+}
+
+uint64_t audit_covered_term(const struct datadir *dir, const struct position *state)
+{
+    struct audit audit = {.position = *state};
+    enum status status = files_open(&audit, datadir_path(dir), datadir_raft_path(dir));
+    buffer_init(&audit.firsts, (audit.list.count + 1) * DIGEST_BYTES);
+    status = status == STATUS_OK ? log_walk(&audit, NULL) : status;
+    if (status != STATUS_OK && errno != ENOENT) {
+        log_warn("raft", "%s: cannot check the log: %s", datadir_raft_path(dir), strerror(errno));
+    }
+    buffer_deinit(&audit.firsts);
+    files_close(&audit);
+    return audit.walk.covered_term;
 }
 
 enum status audit_copy(struct audit_source *source, const char *copy, char *error,

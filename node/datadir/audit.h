@@ -33,6 +33,13 @@ enum status MUST_CHECK audit_run(const struct datadir *dir, struct ledger *ledge
                                  enum audit_mode mode, struct consensus_end *end, char *error,
                                  size_t error_size);
 
+/*
+ * The term of the log's last command whose index or seq a ledger at `state` has reached, or 0. In
+ * one history it is at most the state's term, because a leader commits a barrier before its first
+ * command. It reads the log up to any damage. Raft must not run.
+ */
+uint64_t audit_covered_term(const struct datadir *dir, const struct position *state);
+
 /* The data directory of a stopped node, which an offline tool reads. */
 struct audit_source {
     const char *data;

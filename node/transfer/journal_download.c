@@ -1,7 +1,9 @@
 /* Checks that each received file continues the digest, and decides what a mismatch means. */
 #include "node/transfer/journal_download.h"
 
+#include "base/mutant.h"
 #include "base/system/log.h"
+#include "node/datadir/audit.h"
 #include "node/datadir/replay_marker.h"
 #include "node/transfer/journal_files.h"
 #include "node/transfer/journal_replay.h"
@@ -243,6 +245,15 @@ static enum download_result next_file(struct download *download, uint32_t peer)
                : mismatch(download, peer);
 }
 
+/* The nodes of an abandoned history can be a quorum, so their confirmation does not count. */
+static bool is_abandoned(const struct download *download)
+{
+    const struct position *agreed = &download->agreed.newest;
+    const uint32_t era = consensus_era(download->target.term);
+    return consensus_era(download->covered_term) > era ||
+           (consensus_era(agreed->term) > era && agreed->index <= download->target.index);
+}
+
 static enum download_result target_take(struct download *download, uint32_t peer)
 {
     const enum status status = replay_target_get(download->bytes.data, &download->target);
@@ -251,6 +262,13 @@ static enum download_result target_take(struct download *download, uint32_t peer
     }
     if (status != STATUS_OK || download->target.index < download->request.floor) {
         return reject(download, peer, "its position is invalid or not recent enough");
+    }
+    /* After a crash, only the log may have the first payments of a new history. */
+    if (!MUTANT("abandoned-ledger-fetched")) {
+        download->covered_term = audit_covered_term(download->node->dir, &download->target);
+    }
+    if (is_abandoned(download)) {
+        return reject(download, peer, "it does not contain this node's history since `proceed`");
     }
     if (download->files > 0 && download->target.seq < download->end.seq) {
         files_trim(download, download->target.seq); /* this peer is behind the last sender */
@@ -341,6 +359,9 @@ bool download_contains(struct download *download, uint64_t seq, const struct dig
 
 bool download_continues_own(struct download *download)
 {
+    if (download->covered_term > download->target.term) {
+        return false;
+    }
     const struct position *own = &download->options.own;
     if (download->is_agreed || !download->own_is_sound) {
         own = download->agreed.newest.seq <= download->target.seq ? &download->agreed.newest

@@ -26,6 +26,7 @@ struct download {
     struct node *node;
     struct download_options options;
     struct agreed_marker agreed;
+    uint64_t covered_term; /* audit_covered_term of the target */
     bool own_is_corrupt;
     bool own_is_sound;    /* the ledger may be extended */
     struct position base; /* that the files continue: the ledger's, or zeroed for a new ledger */

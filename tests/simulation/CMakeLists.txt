@@ -10,7 +10,8 @@ target_compile_options(payledger-sim PRIVATE -O1)
 target_link_libraries(payledger-sim PRIVATE pl_support pl_node ${RAFT_STATIC}
                       $<LINK_LIBRARY:WHOLE_ARCHIVE,${LMDB_STATIC}>)
 foreach(symbol open close pwrite writev fdatasync fsync unlink statvfs fail_stop random_bytes
-        log_write consensus_format process_boot_id log_abandon_look log_abandon datadir_new_life)
+        log_write consensus_format process_boot_id log_abandon_look log_abandon datadir_new_life
+        audit_covered_term)
     target_link_options(payledger-sim PRIVATE "LINKER:--wrap=${symbol}")
 endforeach()
 set_target_properties(payledger-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -176,7 +176,7 @@ static void response_make(struct attempt *attempt, const struct position *target
 {
     struct node *node = attempt->from->node;
     struct buffer *bytes = &attempt->bytes;
-    attempt->is_suspect = stale_was(attempt->from);
+    attempt->is_suspect = stale_was(attempt->from) || attempt->from->is_apart;
     if (!attempt->is_suspect) {
         attempt->expected = state_read(node->ledger);
         attempt->expected.is_known = attempt->expected.position.index == target->index;
@@ -470,7 +470,7 @@ static void attempt_begin(struct process *process)
         .from = from,
         .to = process,
         .request = download_request(&fetching->download, fetching->tries < processes_count, false),
-        .is_copy = dice_chance(&dice, EARLIER_PERCENT) && !stale_begun(),
+        .is_copy = dice_chance(&dice, EARLIER_PERCENT) && !stale_begun() && !from->is_apart,
         .heard_ns = world.now_ns};
     buffer_init(&attempt->bytes, RESPONSE_BYTES_MAX);
     fetching->attempt = attempt;

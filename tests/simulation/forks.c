@@ -4,6 +4,7 @@
 #include "tests/simulation/door.h"
 #include "tests/simulation/joins.h"
 #include "tests/simulation/operator.h"
+#include "tests/simulation/stale.h"
 #include "tests/simulation/steps.h"
 #include "tests/simulation/tails.h"
 
@@ -267,7 +268,7 @@ static void sides_proceed(struct process *third)
 }
 
 /* A quorum is cut off and keeps paying. The operator replaces one of them, and runs `proceed`. */
-static struct sides sides_make(struct dice *dice)
+static struct sides sides_part(struct dice *dice)
 {
     pay_one(begin());
     struct process *first = &processes[dice_below(dice, processes_count)];
@@ -287,10 +288,37 @@ static struct sides sides_make(struct dice *dice)
     revive(old);
     write_apart_until(third, UINT64_C(1) << dice_below(dice, 7));
     sides_proceed(third);
+    return (struct sides){first, fresh, third, old};
+}
+
+static struct sides sides_make(struct dice *dice)
+{
+    const struct sides sides = sides_part(dice);
     if (sides_write((uint32_t)dice_between(dice, 1, 12)) == 0) {
         world_fail("scenario: only one side pays");
     }
-    return (struct sides){first, fresh, third, old};
+    return sides;
+}
+
+/* After a power cut, only logs have the new history. A corrupt node hears only the other side. */
+void forks_split_corrupt(struct dice *dice)
+{
+    const struct sides sides = sides_part(dice);
+    kill_one(sides.first);
+    kill_one(sides.fresh);
+    kill_one(sides.old);
+    revive(sides.first);
+    pass(3 * SECONDS);
+    const uint64_t copies = sides.first->copies;
+    stale_find(sides.first);
+    wire_heal();
+    pass(5 * SECONDS);
+    if (sides.first->copies != copies) {
+        world_fail("scenario: node %u takes the ledger of the abandoned history", sides.first->id);
+    }
+    revive(sides.fresh);
+    apart_replace(sides.third);
+    pay_one(leader_of(ALL));
 }
 
 /* The sides meet after a power cut. The other side refuses the new node, whose log is torn. */

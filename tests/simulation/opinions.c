@@ -42,6 +42,30 @@ void copy_question_pause(struct node *node, uint64_t for_ms)
     world_fail("node %u blocks for %llu ms", node->id, (unsigned long long)for_ms);
 }
 
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker requires this name */
+uint64_t __wrap_audit_covered_term(const struct datadir *dir, const struct position *state);
+/* NOLINTEND(bugprone-reserved-identifier) */
+
+/* The simulated log has no files. */
+uint64_t __wrap_audit_covered_term(const struct datadir *dir, const struct position *state)
+{
+    (void)dir;
+    const struct disk *disk = &process_current->disk;
+    uint64_t term = 0;
+    for (size_t i = 0; i < disk->count && disk->first + i != disk->damaged; i++) {
+        const struct disk_entry *entry = &disk->entries[i];
+        struct entry_header header;
+        struct reader items;
+        if (entry->type == RAFT_COMMAND &&
+            entry_read(entry->bytes, entry->size, &header, &items) == STATUS_OK &&
+            header.time_ns != 0 &&
+            (header.first_seq <= state->seq || disk->first + i <= state->index)) {
+            term = header.term;
+        }
+    }
+    return term;
+}
+
 /* No probe asks a simulated node why it is not ready. */
 void client_port_waits(struct client_port *port, const char *format, ...)
 {

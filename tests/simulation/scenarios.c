@@ -397,6 +397,7 @@ static const struct scenario {
                  {"older-point", 3, forks_older_point},
                  {"split-site", 3, forks_split_site},
                  {"split-torn", 3, forks_split_torn},
+                 {"split-corrupt", 3, forks_split_corrupt},
                  {"stale-witness", 3, forks_stale_witness},
                  {"old-boots-first", 3, forks_old_boots_first},
                  {"old-beside-new", 3, forks_old_beside_new},

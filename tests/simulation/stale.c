@@ -6,6 +6,7 @@
 #include "ledger/rules/void.h"
 #include "ledger/scrub/scrub.h"
 #include "ledger/storage/store_internal.h"
+#include "node/recovery/recovery.h"
 #include "tests/simulation/operator.h"
 
 #include <stdio.h>
@@ -57,6 +58,17 @@ bool stale_is(const struct process *process)
 bool stale_was(const struct process *process)
 {
     return stale.copies_then[process->place] == process->copies + 1;
+}
+
+static void damage_report(void *node)
+{
+    node_damaged(node, "a row's checksum is wrong");
+}
+
+void stale_find(struct process *process)
+{
+    stale.copies_then[process->place] = process->copies + 1;
+    process_enter(process, damage_report, process->node);
 }
 
 bool stale_excuses(const struct process *process, bool to_write)

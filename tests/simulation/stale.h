@@ -15,6 +15,8 @@ bool stale_begun(void);
 void stale_aim_at_leaders(void);
 /* Injects no more rows, and runs until the last one is repaired. */
 void stale_end(void);
+/* For scenarios: the running node finds its ledger corrupt. */
+void stale_find(struct process *process);
 
 /* Whether this node's ledger may be wrong now. */
 bool stale_is(const struct process *process);

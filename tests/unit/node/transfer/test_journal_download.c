@@ -1,6 +1,7 @@
 /* A journal goes from one node's ledger into another's, without a network. */
 #include "node/transfer/journal_download.h"
 
+#include "consensus/log/segment.h"
 #include "ledger/model/level.h"
 #include "node/datadir/replay_marker.h"
 #include "node/request/request.h"
@@ -9,6 +10,8 @@
 #include "tests/support/check.h"
 #include "tests/support/node_rig.h"
 
+#include <raft.h>
+#include <stdio.h>
 #include <unistd.h>
 
 enum { RECORDS = 6, SHORT_RECORDS = 3 };
@@ -268,6 +271,55 @@ static void a_ledger_has_diverged_only_after_every_peer_was_heard(void **state)
     expect_own(positions[2]);
 }
 
+/* Gives the receiver's log one command, at index 2. */
+static void command_store(uint64_t term, uint64_t first_seq)
+{
+    struct buffer entry;
+    buffer_init(&entry, SEGMENT_SECTOR_BYTES);
+    entry_begin(&entry);
+    struct entry_header header = {
+        .level = LEVEL_OLDEST, .term = term, .first_seq = first_seq, .time_ns = 1};
+    entry_finish(&entry, &header);
+    uint8_t segment[SEGMENT_SECTOR_BYTES] = {SEGMENT_FORMAT};
+    uint8_t *batch = segment + SEGMENT_FORMAT_BYTES;
+    put_u64(batch + 8, 1);
+    put_u64(batch + 16, term);
+    batch[24] = RAFT_COMMAND;
+    put_u32(batch + 28, (uint32_t)entry.size);
+    memcpy(batch + 32, entry.data, entry.size);
+    put_u32(batch, segment_checksum(batch + 8, 24));
+    put_u32(batch + 4, segment_checksum(entry.data, entry.size));
+    char path[JOURNAL_PATH_BYTES];
+    (void)snprintf(path, sizeof(path), "%s/%016d-%016d", datadir_raft_path(receiver->node.dir), 2,
+                   2);
+    FILE *file = fopen(path, "we");
+    assert_non_null(file);
+    assert_int_equal(fwrite(segment, SEGMENT_FORMAT_BYTES + 32 + entry.size, 1, file), 1);
+    assert_int_equal(fclose(file), 0);
+    buffer_deinit(&entry);
+}
+
+static void a_ledger_must_not_pass_over_a_later_command_of_the_log(void **state)
+{
+    (void)state;
+    struct position early = strange;
+    early.index = 1;
+    reopen();
+    command_store(strange.term + RAFT_FORCED_TERMS, RECORDS + 1);
+    assert_int_equal(fetch(2, stranger, strange), DOWNLOAD_REJECTED);
+    assert_int_equal(fetch(2, stranger, early), DOWNLOAD_COMPLETE);
+    command_store(strange.term + RAFT_FORCED_TERMS, RECORDS);
+    assert_int_equal(fetch(2, stranger, early), DOWNLOAD_REJECTED);
+    for (uint64_t later = 0; later <= 1; later++) {
+        command_store(strange.term + later, 1);
+        assert_int_equal(fetch(2, stranger, strange), DOWNLOAD_COMPLETE);
+        assert_int_equal(download_continues_own(&download), !later);
+    }
+    download.agreed.newest = (struct position){.index = 2, .term = RAFT_FORCED_TERMS};
+    assert_int_equal(fetch(2, stranger, early), DOWNLOAD_COMPLETE);
+    assert_int_equal(fetch(2, stranger, strange), DOWNLOAD_REJECTED);
+}
+
 static void an_outvoted_ledger_is_never_extended(void **state)
 {
     (void)state;
@@ -352,6 +404,7 @@ int main(void)
         TEST(a_download_resumes_also_with_a_peer_that_is_behind),
         TEST(wrong_data_is_rejected_and_changes_nothing),
         TEST(a_ledger_has_diverged_only_after_every_peer_was_heard),
+        TEST(a_ledger_must_not_pass_over_a_later_command_of_the_log),
         TEST(an_outvoted_ledger_is_never_extended),
         TEST(rounds_end_when_they_are_short_or_stop_shrinking),
         TEST(an_interrupted_replay_is_at_no_raft_index_until_it_is_finished),
