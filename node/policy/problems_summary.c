@@ -121,6 +121,10 @@ static void stopped_write(const struct seen *seen, char *text)
         }
     } else if (leader == NULL || !leader->reachable || !leader->refuses) {
         append(text, SUMMARY_BYTES, "The nodes are electing a leader.");
+        if (status->up < status->members) {
+            append(text, SUMMARY_BYTES,
+                   " If that lasts, start the absent nodes, and stop any that were removed.");
+        }
     } else {
         append(text, SUMMARY_BYTES, "Storage is full; reads still work.");
         missing_write(seen, text);

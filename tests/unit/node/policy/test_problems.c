@@ -419,6 +419,9 @@ static void it_says_why_payments_have_stopped(void **state)
     status.nodes[1].reachable = true;
     status.leader = 0;
     expect_stopped("Payments have stopped. The nodes are electing a leader.");
+    status.nodes[1].reachable = false;
+    expect_stopped("Payments have stopped. The nodes are electing a leader. If that lasts, start "
+                   "the absent nodes, and stop any that were removed.");
     status.nodes[1].reachable = status.nodes[2].reachable = false;
     expect_stopped("Payments have stopped. 1 of 3 nodes is up, 2 are needed. Or node 1 is cut off "
                    "and the others still run: query them.");
