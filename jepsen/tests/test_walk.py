@@ -1,5 +1,6 @@
 """The walk's checks find planted faults, and excuse no more than the guarantees do."""
 
+import contextlib
 import dataclasses
 import os
 import pathlib
@@ -59,6 +60,31 @@ class Removal(unittest.IsolatedAsyncioTestCase):
             for _ in range(proceeds):
                 end._after_proceed(absent)
             self.assertEqual(world.shut_down.call_args_list, [mock.call(["removed"])] * stops)
+
+    async def test_its_machines_end_a_silent_wait_only_as_status_says(self):
+        advice = "electing a leader. If that lasts, stop any that were removed."
+        for summary, proceeds, may_stop, fails in (
+                (advice, 1, True, False), (advice, 0, True, True), (advice, 1, False, True),
+                ("electing a leader.", 1, True, True)):
+            node = mock.Mock()
+            end = ending.Ending(mock.Mock(unstarved_s=ending.SILENT_S + 1), None, None, None)
+            end.proceeds, end.electing_since = proceeds, {node: 0}
+            end._stop_removed = mock.Mock(return_value=may_stop)
+            end._stuck = mock.AsyncMock(return_value=Failure("silent-wait", ""))
+            with self.assertRaises(Failure) if fails else contextlib.nullcontext():
+                await end._require_named_waits({node: {"summary": summary}}, {3})
+
+    async def test_a_copy_that_only_status_names_gets_moved_and_then_proceed(self):
+        nodes = [mock.Mock(number=number, is_restricted=False) for number in range(1, 6)]
+        world = mock.MagicMock(nodes=nodes, core=nodes, copies=dict.fromkeys(nodes[:2], False),
+                               rejoining={nodes[0]}, now=lambda: 1)
+        end = ending.Ending(world, None, None, mock.MagicMock())
+        end._statuses = mock.AsyncMock(return_value={
+            nodes[3]: {"summary": "Node 4 waits for node 1: run `payledgerd moved` there"}})
+        await end._help({5})
+        self.assertEqual(list(world.copies.values()), [True, False])
+        self.assertEqual([end._may_proceed("vote_withheld", number, {5}) for number in (1, 2)],
+                         [True, False])
 
     async def test_its_machine_may_carry_out_the_operators_proceed(self):
         for proceeds, successor, losses in ((1, "removed", 1), (0, "removed", 0), (1, "member", 0)):

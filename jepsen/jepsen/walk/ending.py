@@ -99,7 +99,8 @@ class Ending:
     def _may_proceed(self, problem: str, without: int, absent: set[int]) -> bool:
         """Whether the fault model allows the wait that the status reports."""
         world, possible, voteless = self.world, self._possible_voters(), self._voteless()
-        if not absent:  # only the operator knows that the original of a copy does not run
+        # Only the operator knows that the original of a copy does not run.
+        if not absent or without in {node.number for node in world.rejoining}:
             return without in voteless and bool(world.rejoining)
         if checks.may_lack_quorum(possible, voteless | absent):
             return without in voteless | absent or \
@@ -109,13 +110,17 @@ class Ending:
         return without in absent and any(checks.may_wait(problem, len(voters), faults, len(silent))
                                          for voters in possible)
 
-    async def _require_named_waits(self, statuses: dict[Machine, Json]) -> None:
+    async def _require_named_waits(self, statuses: dict[Machine, Json], absent: set[int]) -> None:
         now = self.world.unstarved_s
         self.electing_since = {
             node: self.electing_since.get(node, now)
             for node, status in statuses.items() if checks.is_silent(node.is_restricted, status)}
         for node, since in self.electing_since.items():
             if now - since > SILENT_S:
+                if "stop any that were removed" in statuses[node]["summary"] and self.proceeds and \
+                        self._stop_removed(absent):
+                    self.electing_since = {}
+                    return
                 raise await self._stuck("silent-wait", f"{SILENT_S} s in which {node} withheld its "
                                         "vote and named no node")
 
@@ -124,7 +129,11 @@ class Ending:
         world = self.world
         if world.now() < self.help_at:
             return
-        await self._require_named_waits(await self._statuses())
+        statuses = await self._statuses()
+        await self._require_named_waits(statuses, absent)
+        for copy in filter(world.is_faulty, world.copies):  # its own log does not ask for `moved`
+            world.copies[copy] |= any(f"waits for node {copy.number}: run `payledgerd moved`" in
+                                      status.get("summary", "") for status in statuses.values())
         if copies := self.operator.unconfirmed():
             self.operator.confirm_late(copies[0])
         elif await self.operator.proceed(
@@ -136,15 +145,21 @@ class Ending:
         self.help_at, self.helped_at = world.now() + OPERATOR_S, world.unstarved_s
 
     def _after_proceed(self, absent: set[int]) -> None:
+        self.proceeds += 1
+        if self.proceeds > PROCEEDS_BESIDE_REMOVED:
+            self._stop_removed(absent)
+
+    def _stop_removed(self, absent: set[int]) -> bool:
         """The runbook says to stop removed machines. A quorum of intact voters must pay anyway."""
         world = self.world
-        self.proceeds += 1
         removed = [one for one in world.revived() if world.successor(one) not in world.nodes]
         corrupt = {fault.node for fault in world.unrepaired() if fault.kind == "corrupt-log"}
-        if self.proceeds > PROCEEDS_BESIDE_REMOVED and removed and absent and corrupt and \
+        if removed and absent and corrupt and \
                 checks.may_lack_quorum(self._possible_voters(), absent | corrupt):
             world.counts["removed machines stopped"] += 1
             world.shut_down(removed)
+            return True
+        return False
 
     def _has_no_way_on(self, absent: set[int]) -> bool:
         """Whether no quorum of intact voters may be left, and no status names a command."""
