@@ -47,6 +47,18 @@ class Removal(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(member.result.await_args_list,
                              [mock.call("cluster.remove", {"nodes": [3]})] * repeats)
 
+    async def test_if_it_is_lost_its_nodes_count_toward_the_quorum(self):
+        for time, reachable, is_stuck in ((6, {2, 3}, True), (6, {2, 3, 4}, False),
+                                          (4, {2, 3}, False)):
+            nodes = [mock.Mock(number=number) for number in range(1, 6)]
+            world = mock.MagicMock(nodes=nodes[:3], core=nodes[:3], unstarved_s=99,
+                                   losses=[checks.Loss("forced vote", time, {1})])
+            end = ending.Ending(world, None, None, runbooks.Operator(world))
+            end.operator.removal = (5, nodes[3:])
+            end._note_unremoved({nodes[1]: {"nodes": [
+                {"id": one, "votes": True, "reachable": one in reachable} for one in range(1, 6)]}})
+            self.assertEqual(end._has_no_way_on({1}), is_stuck)
+
     async def test_its_machines_are_stopped_only_without_a_quorum_of_intact_voters(self):
         for size, kind, absent, proceeds, stops in (
                 (3, "corrupt-log", {3}, 4, 1), (3, "corrupt-log", {3}, 3, 0),

@@ -28,6 +28,7 @@ class Ending:
         self.proceeds = 0  # accepted in this phase
         self.needs_restore = False
         self.electing_since: dict[Machine, float] = {}
+        self.unremoved: dict[int, bool] = {}  # voters whose removal was lost: are they reachable?
 
     def _begin(self, text: str) -> None:
         self.world.note(f"END: {text}")
@@ -124,6 +125,13 @@ class Ending:
                 raise await self._stuck("silent-wait", f"{SILENT_S} s in which {node} withheld its "
                                         "vote and named no node")
 
+    def _note_unremoved(self, statuses: dict[Machine, Json]) -> None:
+        rows = [row for node, status in statuses.items() if node not in self.world.strays
+                for row in status.get("nodes", ()) if row.get("votes")]
+        reachable = {row["id"] for row in rows if row["reachable"]}
+        self.unremoved = {node.number: node.number in reachable
+                          for node in self.operator.unremoved({row["id"] for row in rows})}
+
     async def _help(self, absent: set[int]) -> None:
         """What the operator does about a cluster that does not pay."""
         world = self.world
@@ -131,6 +139,7 @@ class Ending:
             return
         statuses = await self._statuses()
         await self._require_named_waits(statuses, absent)
+        self._note_unremoved(statuses)
         for copy in filter(world.is_faulty, world.copies):  # its own log does not ask for `moved`
             world.copies[copy] |= any(f"waits for node {copy.number}: run `payledgerd moved`" in
                                       status.get("summary", "") for status in statuses.values())
@@ -167,8 +176,11 @@ class Ending:
         unfit = absent | self._voteless() | self._strays()
         if self._strays():  # otherwise the released cases of `proceed` cover a faulty voter
             unfit |= {fault.node for fault in world.unrepaired() if fault.kind != "dropped-writes"}
+        unfit |= {number for number, is_reachable in self.unremoved.items() if not is_reachable}
+        possible = self._possible_voters()
+        possible += [voters | set(self.unremoved) for voters in possible]
         return world.unstarved_s > self.helped_at + NO_QUORUM_S and \
-            checks.may_lack_quorum(self._possible_voters(), unfit)
+            checks.may_lack_quorum(possible, unfit)
 
     def _require_stored(self) -> None:
         """Without a quorum, the payments must still be on a disk that `restore` can use."""

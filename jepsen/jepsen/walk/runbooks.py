@@ -104,13 +104,16 @@ class Operator:
             world.site.revoke(leaving)
             await self._distribute()
 
-    async def repeat_lost_removal(self, voters: set[int]) -> None:
+    def unremoved(self, voters: set[int]) -> list[Machine]:
         """A vote without a leader loses a removal that only absent nodes and lost disks had."""
         world, (since, leaving) = self.world, self.removal
         back = [node for node in leaving if node.number in voters and node not in world.nodes]
-        if back and any(loss.kind == "forced vote" and loss.absent and loss.time > since
-                        for loss in world.losses):
-            world.counts["repeated removal"] += 1
+        return back if any(loss.kind == "forced vote" and loss.absent and loss.time > since
+                           for loss in world.losses) else []
+
+    async def repeat_lost_removal(self, voters: set[int]) -> None:
+        if back := self.unremoved(voters):
+            self.world.counts["repeated removal"] += 1
             await self._ask("cluster.remove", back)
 
     def replace(self, node: Machine, new_address: bool, keeps_running: bool = False) -> None:
