@@ -270,7 +270,9 @@ async def only_a_quarantined_node_has_the_last_payments(ledger, are_agreed):
     marker = pathlib.Path(cluster.data_dir(3), "agreed")
     before = marker.read_bytes()
     cluster.start(3)
-    await ledger.pay(5)
+    await ledger.pay()
+    await cluster.lead(1)  # a leader that stops would commit an entry that its ledger lacks
+    await ledger.pay(4)
     await cluster.wait_equal()
     await ledger.stop(3)
     cluster.kill(1)
