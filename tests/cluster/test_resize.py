@@ -19,6 +19,7 @@ from rollback import pay, put_back
 from waits import proceed, reboot, reported_wait
 
 REAL_TIMEOUTS = True
+MEMBERS_ENTRIES_BEHIND_MAX = 1024
 
 
 def members_command(cluster, verb, *numbers, at=1):
@@ -46,7 +47,8 @@ def stored(cluster, number):
 
 @case(120)
 async def a_sole_voter_does_not_reuse_an_entry_that_its_disk_missed(run):
-    ledger = await Ledger.start(run, nodes=1)
+    # With a shorter log, the paused node counts as caught up until its silence is noticed.
+    ledger = await Ledger.start(run, MEMBERS_ENTRIES_BEHIND_MAX + 1, nodes=1)
     cluster = ledger.cluster
     fault = pathlib.Path(cluster.dir, "fault")
     await ledger.stop()
@@ -55,7 +57,8 @@ async def a_sole_voter_does_not_reuse_an_entry_that_its_disk_missed(run):
     await two_join(ledger)
     cluster.pause(3)  # two nodes get their votes together, so node 2 only receives the log
     cluster.post(1, "cluster.add", {"nodes": [2, 3]})
-    await ledger.logged(1, "node 3 is receiving the log")
+    for number in (2, 3):
+        await ledger.logged(1, f"node {number} is receiving the log")
     await cluster.wait_equal()
     client = await run.client(cluster, 1)
     fault.write_text("s")
@@ -67,6 +70,7 @@ async def a_sole_voter_does_not_reuse_an_entry_that_its_disk_missed(run):
         async def arrived(one=one):
             return bytes.fromhex(one["id"].replace("-", "")) in stored(cluster, 2)
         await wait_until("the entry to reach node 2", 10, arrived)
+    assert "now votes" not in cluster.log_text(1)
     cluster.kill(1)
     await asyncio.gather(*calls, return_exceptions=True)
     cluster.start(1)
