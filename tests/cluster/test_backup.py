@@ -133,7 +133,8 @@ async def any_moment_comes_back(run):
                         "--until-seq", str(batch_end), check=True)  # nothing was left behind
     assert account in done.stdout and '"state":"frozen"' in done.stdout, done
     assert f'"mandate.end","params":{{"id":"{account}"}}' in done.stdout, done
-    assert late not in done.stdout and "rule.create" in done.stdout and not done.stderr, done
+    assert late not in done.stdout and "rule.create" in done.stdout, done
+    assert not re.sub(r".* is in memory .*\n", "", done.stderr), done  # where /tmp is a tmpfs
     done = other.daemon("restore", "--config", other.config, "--node", "1", "--from", backup.dir,
                         "--until", "2200-01-01T00:00:00Z", check=True)
     assert "ends before the requested point" in done.stderr, done
