@@ -11,9 +11,10 @@
  * NO_MARKER       a log that lost a change goes by the voters that it still has
  * EARLY_CHANGE    the voters change while earlier entries are not committed
  * COPY_IS_FAULTY  a sound node with a copied directory is not awaited
- * LOST_DISK       one of two voters is replaced, and the other gives the new disk its vote
- * LONGEST_FORCES  the non-voter does so if it has the longest log
- * TAKES_VOTE      that non-voter is the new disk, and so gets the vote
+ * LOST_DISK       one of two voters is replaced, and the other gives the third node a vote
+ * NEW_DISK_VOTES  it gives the vote to the new disk instead
+ * OLD_TERM        the third node does not leave its term first
+ * LONGEST_FORCES  the non-voter changes the voters if it has the longest log
  * ANY_LOG         the voter ignores the third node's log even if that node votes
  * ONE_TERM        the voter ignores a non-voter's longer log only if it ends in the same term
  * WITNESS         fails when three voters have committed an entry, to show that this can happen
@@ -74,8 +75,7 @@ hidden byte i, j, count, others, longest, is_enough, set, heals;
 #else
 #define ALLOWS(v) (v != FAULTY || END(disk[n]) >= safe_end)
 #endif
-#define GRANTS(v) (!(replaced & BIT(v)) && t != FORCED_TERM && \
-                   term[v] == t && END(disk[v]) <= END(disk[n]) && ALLOWS(v))
+#define GRANTS(v) (t != FORCED_TERM && term[v] == t && END(disk[v]) <= END(disk[n]) && ALLOWS(v))
 #ifdef COPY_IS_FAULTY
 #define STANDS_ASIDE(v) true
 #else
@@ -247,19 +247,19 @@ inline report() {
 #endif
 
 /*
- * The new disk grants every vote, so the entry leaves it out. The old machine may go on paying with
- * the same voters. With others it would be a second history, which the fences handle.
+ * A new disk grants every vote and a vacant seat none, so the entry leaves both out. The old
+ * machine goes on as if it had not been replaced.
  */
 inline force() {
     replaced = THIRD;
-    for (i : 1 .. FORCED_TERM - 1) {
-        WHEN(VOTERS(sent[i]) != VOTERS(disk[n]), leader[i] = NOBODY)
-    }
     term[n] = FORCED_TERM;
-#ifdef TAKES_VOTE
-    set = 7 - replaced;
-#else
+#ifndef OLD_TERM
+    term[k] = FORCED_TERM;
+#endif
+#ifdef NEW_DISK_VOTES
     set = VOTERS(disk[n]) - replaced;
+#else
+    set = 7 - replaced;
 #endif
     disk[n] = disk[n] | (FORCED_TERM << 4 | set) << 8 * LENGTH(disk[n]);
     assert(set & BIT(n)) /* no other node has the entry, so only this one can be elected */
