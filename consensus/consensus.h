@@ -366,6 +366,8 @@ void consensus_members(const struct consensus *consensus, struct consensus_membe
 /* Is this very life of a node one of them, in whatever role? */
 bool consensus_is_member(const struct consensus_members *members, uint64_t raft_id);
 struct consensus_voters consensus_voters(const struct consensus *consensus);
+/* The voters before the log's last change, or after it if this node has ever seen it commit. */
+struct consensus_voters consensus_committed_voters(const struct consensus *consensus);
 bool consensus_voters_have(const struct consensus_voters *voters, uint64_t raft_id);
 
 /* The era of the last entry that this node knows to be committed. */
@@ -405,6 +407,12 @@ enum member_change {
  */
 enum status MUST_CHECK consensus_change(struct consensus *consensus, enum member_change change,
                                         uint64_t raft_id);
+
+/* The term that a node enters with consensus_force_voters. It must not be in a later one. */
+static inline uint64_t consensus_forced_term(uint64_t seen_term)
+{
+    return seen_term + RAFT_FORCED_TERMS + RAFT_FORCED_GAP;
+}
 
 /*
  * A node without a leader appends a change to these voters, without a quorum. The entry has a term

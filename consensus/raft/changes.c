@@ -8,7 +8,8 @@
  * A change that is cut off is undone by going back to the last members that are committed. But a
  * follower may store the next change before it hears that the one before is: after a start nobody
  * knows it for a while. Then it would go back too far. A leader proposes a change only when the one
- * before is committed, so whose log has the one behind the other knows it.
+ * before is committed, so whose log has the one behind the other knows it. A forced change is
+ * the exception, so the file `members` keeps the members before both until a commit.
  *
  * A node may have a vote that its own log does not show: it was just promoted, or its log has lost
  * that entry. If the leader dies, the others need that vote. A candidate counts only the voters
@@ -63,7 +64,8 @@ static bool change_prepare(const struct consensus *consensus,
 {
     struct raft *raft = consensus->raft;
     const raft_index before = append->prev_log_index;
-    if (before == 0 || consensus_term_at(consensus, before) != append->prev_log_term) {
+    if (before == 0 || append->term < raft->current_term ||
+        consensus_term_at(consensus, before) != append->prev_log_term) {
         return true; /* the first one, or raft refuses it */
     }
     if (raft->last_stored < before) {
@@ -160,12 +162,12 @@ bool consensus_force_voters(struct consensus *consensus, const struct consensus_
 {
     struct raft *raft = consensus->raft;
     const raft_index last = raft_last_index(raft);
-    assert(raft->state != RAFT_LEADER && seen_term >= raft->current_term && last != 0);
+    const raft_term term = consensus_forced_term(seen_term);
+    assert(raft->state != RAFT_LEADER && term >= raft->current_term && last != 0);
     if (consensus->closing || raft->last_stored < last || raft->snapshot.installing ||
         endpoint_meet(&consensus->endpoint, peer) == NULL) {
         return false;
     }
-    const raft_term term = seen_term + RAFT_FORCED_TERMS;
     const uint64_t raft_id = endpoint_raft_id(&consensus->endpoint, peer);
     char address[RAFT_ADDRESS_BYTES];
     consensus_address(raft_id, address);
@@ -173,10 +175,10 @@ bool consensus_force_voters(struct consensus *consensus, const struct consensus_
         .type = RAFT_APPEND_ENTRIES,
         .server_id = raft_id,
         .server_address = address,
-        .append_entries = {.term = term + RAFT_FORCED_GAP,
+        .append_entries = {.term = term,
                            .prev_log_index = last,
                            .prev_log_term = consensus_term_at(consensus, last),
-                           .entries = forced_entry(raft, voters, term),
+                           .entries = forced_entry(raft, voters, term - RAFT_FORCED_GAP),
                            .n_entries = 1}};
     changes_deliver(&consensus->guard, &message);
     return true;
@@ -186,4 +188,36 @@ bool changes_are_open(const struct raft *raft, raft_index index)
 {
     return raft->configuration_uncommitted_index != 0 &&
            raft->configuration_uncommitted_index <= index;
+}
+
+bool changes_are_presumed(const struct consensus *consensus)
+{
+    struct raft *raft = consensus->raft;
+    const raft_index index = raft->configuration_committed_index;
+    return index > raft_commit_index(raft) && index > consensus->watch.members.index &&
+           consensus_era(consensus_term_at(consensus, index)) <
+               consensus_era(consensus_term_at(consensus, raft_last_index(raft)));
+}
+
+static void members_load(struct raft_configuration *members, const struct snapshot_meta *file)
+{
+    raft_configuration_close(members);
+    if (!snapshot_meta_decode(file, members)) {
+        fail_stop(EXIT_DISK, "raft", "cannot decode the file `members`");
+    }
+}
+
+void changes_cut(const struct guard *guard, raft_index index)
+{
+    struct raft *raft = guard->raft;
+    const struct snapshot_meta *file = &consensus_of(guard->io)->watch.members;
+    if (index > raft->configuration_committed_index || index <= file->index || file->index == 0) {
+        return;
+    }
+    members_load(&raft->configuration_committed, file);
+    raft->configuration_committed_index = file->index;
+    /* Otherwise the leader's entry is a change too, and libraft has already applied it. */
+    if (raft->configuration_uncommitted_index == 0) {
+        members_load(&raft->configuration, file);
+    }
 }

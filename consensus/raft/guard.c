@@ -234,6 +234,7 @@ static int guard_truncate(struct raft_io *io, raft_index index)
         }
         guard_cut(guard, index);
         guard_release(guard, index);
+        changes_cut(guard, index);
         log_info("raft", "truncating the log index=%llu entries=%llu", (unsigned long long)index,
                  (unsigned long long)(guard->append_next - index));
         guard->append_next = index;

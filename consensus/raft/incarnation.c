@@ -37,6 +37,12 @@ static const struct raft_configuration *members_committed(const struct consensus
     return is_known ? &raft->configuration : &raft->configuration_committed;
 }
 
+struct consensus_voters consensus_committed_voters(const struct consensus *consensus)
+{
+    raft_index index = 0;
+    return members_voters(members_committed(consensus, &index));
+}
+
 uint32_t consensus_committed_era(const struct consensus *consensus)
 {
     raft_index index = 0;

@@ -130,6 +130,10 @@ void changes_deliver(struct guard *guard, struct raft_message *message);
 /* Is a change of the members applied up to this index that does not count as committed yet? Then
  * raft would file a snapshot with other members. */
 bool changes_are_open(const struct raft *raft, raft_index index);
+/* Does libraft take members for committed only because a forced change has followed them? */
+bool changes_are_presumed(const struct consensus *consensus);
+/* The log is truncated at `index`. Undoes such members, because libraft undoes only one change. */
+void changes_cut(const struct guard *guard, raft_index index);
 /* Calls on_change if the entry at `at`, which the log is about to store, changes the voters. */
 void changes_announce(const struct consensus *consensus, struct consensus_end at);
 

@@ -199,6 +199,7 @@ static void members_store(struct consensus *consensus)
     const struct raft *raft = consensus->raft;
     struct raft_buffer encoded;
     if (raft->configuration_committed_index <= watch->members.index ||
+        changes_are_presumed(consensus) ||
         raft_configuration_encode(&raft->configuration_committed, &encoded) != 0) {
         return;
     }

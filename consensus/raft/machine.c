@@ -31,7 +31,7 @@ static int machine_snapshot(struct raft_fsm *machine, struct raft_buffer *buffer
          */
         return RAFT_BUSY;
     }
-    if (changes_are_open(consensus->raft, index)) {
+    if (changes_are_open(consensus->raft, index) || changes_are_presumed(consensus)) {
         return RAFT_BUSY;
     }
     int error = snapshots_begin(&consensus->snapshots, index, buffers, buffers_count);
