@@ -310,3 +310,47 @@ struct members_forced members_force(const struct consensus_members *members,
     next.forced.absent = next.forced.absent != 0 ? next.forced.absent : plan.forced.absent;
     return gives_quorum(&next) ? if_electable(&next, view) : (struct members_forced){0};
 }
+
+/* A replaced machine may have missed this node's removal, or have begun its promotion. */
+static bool may_vote_elsewhere(const struct consensus_members *members,
+                               const struct members_view *view, const struct members_node *node)
+{
+    return node->reachable && node->has_log && voter_of(members, node->id) == NULL &&
+           (consensus_is_member(members, node->raft_id) ||
+            consensus_voters_have(&view->earlier, node->raft_id));
+}
+
+/* No node has this incarnation, because the random ones are odd. A leader replaces it as usual. */
+static uint64_t vacant_seat(uint32_t number)
+{
+    return UINT64_C(2) << 32 | number;
+}
+
+struct consensus_voters members_unanimous(const struct consensus_members *members,
+                                          const struct members_view *view)
+{
+    for (uint32_t i = 0; i < view->earlier.count; i++) {
+        if (!is_present(node_of(view, view->earlier.raft_ids[i]))) {
+            return (struct consensus_voters){0};
+        }
+    }
+    struct consensus_voters voters = {0};
+    const struct members_node *seated[NODES_MAX];
+    for (uint32_t i = 0; i < view->nodes_count; i++) {
+        const struct members_node *node = &view->nodes[i];
+        if (voter_of(members, node->id) != NULL || may_vote_elsewhere(members, view, node)) {
+            seated[voters.count] = node;
+            voters.raft_ids[voters.count++] = node->raft_id;
+        }
+    }
+    uint32_t spare = (voters.count - 1) / 2;
+    for (uint32_t i = 0; i < voters.count && spare > 0; i++) {
+        const struct members_node *node = seated[i];
+        const struct consensus_member *old = voter_of(members, node->id);
+        if (old != NULL && (old->raft_id != node->raft_id || !node->reachable)) {
+            voters.raft_ids[i] = vacant_seat(node->id);
+            spare--;
+        }
+    }
+    return spare == 0 ? voters : (struct consensus_voters){0};
+}

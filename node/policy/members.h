@@ -24,6 +24,7 @@ struct members_node {
     bool can_rejoin;   /* it is quarantined, and waits to become another incarnation */
     bool knows_more;   /* it knows a node that is absent, or has a longer log than this one */
     bool is_unlisted;  /* cluster.conf does not have it */
+    bool has_log;
 };
 
 struct members_view {
@@ -33,6 +34,8 @@ struct members_view {
     uint64_t last_index; /* of its log */
     /* For members_force: the voters after a later change, which a running node's log has lost. */
     struct consensus_voters lost;
+    /* The voters before the log's last change, unless that is known to be committed. */
+    struct consensus_voters earlier;
 };
 
 struct members_step {
@@ -68,5 +71,12 @@ struct members_forced {
  */
 struct members_forced members_force(const struct consensus_members *members,
                                     const struct members_view *view);
+
+/*
+ * The voters of a lossless change that no operator has confirmed, or {0} if there are none. The
+ * replaced machines may return, so a quorum needs every node with which they could form another.
+ */
+struct consensus_voters members_unanimous(const struct consensus_members *members,
+                                          const struct members_view *view);
 
 #endif

@@ -16,6 +16,7 @@ static const char *const PART = "members";
 struct promote {
     struct members_forced plan; /* {0}: this node can force nothing */
     uint64_t since_ns;          /* the plan has been possible since then */
+    uint64_t seen_term;         /* the highest one before peers were asked to leave it; 0: none */
 };
 
 void promote_open(struct node *node)
@@ -137,7 +138,9 @@ static bool may_be_member(const struct node *node, uint32_t id, const struct pee
 {
     struct consensus_members members;
     consensus_members(node->consensus, &members);
-    const bool is_outdated = members.settled && members.index < peer->log.members_index;
+    const struct consensus_end stored = consensus_stored_end(node->consensus);
+    const bool is_outdated = members.index < peer->log.members_index &&
+                             (members.settled || !consensus_end_before(&peer->log.end, &stored));
     return config_node(node->config, id) != NULL ||
            (members_lives(&members, id) != 0 && !is_outdated);
 }
@@ -173,6 +176,18 @@ static struct consensus_voters lost_voters(const struct node *node, uint64_t now
     return consensus_end_before(&stored, &newest.at) ? newest.after : (struct consensus_voters){0};
 }
 
+static struct consensus_voters earlier_voters(const struct node *node, uint64_t committed_index,
+                                              uint64_t now_ns)
+{
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer_reachable(peer, now_ns) && peer->log.members_index > committed_index) {
+            return (struct consensus_voters){0};
+        }
+    }
+    return consensus_committed_voters(node->consensus);
+}
+
 static struct members_forced plan_make(const struct node *node, uint64_t now_ns)
 {
     if (node_leader_is_known(node, now_ns) || !told_takes_part(node) || end_of(node).index == 0) {
@@ -191,7 +206,8 @@ static struct members_forced plan_make(const struct node *node, uint64_t now_ns)
                                   .stands_aside = peer->log.stands_aside,
                                   .can_rejoin = can_rejoin(node, peer),
                                   .knows_more = peer_reachable(peer, now_ns) && !peer->log.vouches,
-                                  .is_unlisted = config_node(node->config, peer->id) == NULL};
+                                  .is_unlisted = config_node(node->config, peer->id) == NULL,
+                                  .has_log = peer->log.end.index != 0};
     }
     struct consensus_members members;
     consensus_members(node->consensus, &members);
@@ -199,6 +215,12 @@ static struct members_forced plan_make(const struct node *node, uint64_t now_ns)
     const bool awaits = awaits_ledger(node);
     plan.awaits_rejoin = plan.awaits_rejoin || awaits;
     plan.is_lossless = plan.is_lossless && !awaits && ledger_to_fetch(node, now_ns) == 0;
+    if (is_automatic(node, &plan)) {
+        view.earlier = earlier_voters(node, members.index, now_ns);
+        const struct consensus_voters voters = members_unanimous(&members, &view);
+        plan.is_lossless = voters.count != 0;
+        plan.voters = plan.is_lossless ? voters : plan.voters;
+    }
     return has_longest_log(node, &plan, now_ns) ? plan : (struct members_forced){0};
 }
 
@@ -278,11 +300,41 @@ static bool log_reaches_ledgers(struct node *node, uint32_t sender, uint64_t now
     return false;
 }
 
+uint64_t promote_wanted_term(const struct node *node)
+{
+    const uint64_t seen_term = node->promote->seen_term;
+    return seen_term != 0 && needs_no_command(node) ? consensus_forced_term(seen_term) : 0;
+}
+
+/*
+ * Asks the other voters to enter a term above the forced entry's. What they commit with a replaced
+ * machine after their last report then outranks that entry. This node enters the term first, so
+ * that a later `proceed` here outranks them in turn.
+ */
+static bool voters_have_left(struct node *node, uint64_t term)
+{
+    if (term > promote_wanted_term(node)) {
+        node->promote->seen_term = term;
+        node->gossip_at_ns = 0;
+    }
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_log *log = &node->peers[i].log;
+        if (consensus_voters_have(&node->promote->plan.voters, log->raft_id) &&
+            log->end.index != 0 && log->term != promote_wanted_term(node)) {
+            (void)consensus_raise_term(node->consensus, node->peers[i].id,
+                                       promote_wanted_term(node));
+            return false;
+        }
+    }
+    return true;
+}
+
 void promote_tick(struct node *node, uint64_t now_ns)
 {
     struct promote *promote = node->promote;
     const struct members_forced before = promote->plan;
     promote->plan = plan_make(node, now_ns);
+    promote->seen_term = node_leader_is_known(node, now_ns) ? 0 : promote->seen_term;
     if (before.is_lossless != promote->plan.is_lossless ||
         (before.absent == 0 && !before.is_lossless)) {
         promote->since_ns = now_ns;
@@ -299,6 +351,12 @@ void promote_tick(struct node *node, uint64_t now_ns)
             term = peer->status.term > term ? peer->status.term : term;
         }
     }
+    if (needs_no_command(node)) {
+        if (!voters_have_left(node, term)) {
+            return;
+        }
+        term = promote->seen_term;
+    }
     /* A voter can force an entry at the same moment as a non-voter. Their terms must differ. */
     term += node->votes ? 0 : RAFT_FORCED_GAP / 2;
     if (!log_reaches_ledgers(node, sender, now_ns) ||
@@ -307,12 +365,12 @@ void promote_tick(struct node *node, uint64_t now_ns)
     }
     if (needs_no_command(node)) {
         log_warn(PART, "half of the voters have lost their disks, and the others have every entry: "
-                       "the new disks get their votes without a leader");
+                       "changing the voters without a leader");
     } else {
         log_warn(PART,
                  "going on without node %u: the running nodes get their votes without a leader. "
                  "Payments that only absent nodes and replaced disks had are lost",
                  waiver_node(node));
     }
-    promote->plan = (struct members_forced){0};
+    *promote = (struct promote){0};
 }

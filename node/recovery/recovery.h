@@ -130,6 +130,8 @@ uint32_t rejoin_copy_after(const struct node *node, struct consensus_end end);
 
 /* ---- promote.c */
 void promote_open(struct node *node);
+/* The term that peers must enter before this node acts without a command; 0: none. */
+uint64_t promote_wanted_term(const struct node *node);
 void promote_tick(struct node *node, uint64_t now_ns);
 /* The absent voter without which this node could give the running nodes a quorum, or 0. */
 uint32_t promote_awaited(struct node *node);

@@ -488,6 +488,9 @@ void told_send(struct node *node, const struct peer_state *peer)
         item.log.voters = voters;
     }
     short_log_report(node, &item.log);
+    if (promote_wanted_term(node) > item.log.wanted_term) {
+        item.log.wanted_term = promote_wanted_term(node);
+    }
     peer_item(node, peer->id, &item);
 }
 

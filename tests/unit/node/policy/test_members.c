@@ -298,6 +298,54 @@ static void one_of_two_voters_has_every_entry_unless_a_member_is_absent(void **s
     assert_false(members_force(&world.members, &world.view).is_lossless);
 }
 
+/* The first half of the voters are intact. Every node but the new disks has a log. */
+static struct world half_replaced(uint32_t voters)
+{
+    struct world world = world_of(voters);
+    for (uint32_t id = 1; id <= 5; id++) {
+        const bool is_new = id > voters / 2 && id <= voters;
+        world.view.nodes[id - 1].has_log = !is_new;
+        becomes(&world, is_new ? LIFE(id) : id);
+    }
+    return world;
+}
+
+/* Exactly the nodes in this bit set can vote, and a quorum needs them all. */
+static void expect_needed(const struct world *world, uint32_t nodes)
+{
+    const struct consensus_voters voters = members_unanimous(&world->members, &world->view);
+    uint32_t running = 0;
+    for (uint32_t i = 0; i < world->view.nodes_count; i++) {
+        const struct members_node *node = &world->view.nodes[i];
+        running |= (uint32_t)consensus_voters_have(&voters, node->raft_id) << i;
+        assert_true(node->raft_id == node->id || !consensus_voters_have(&voters, node->id));
+    }
+    assert_int_equal(running, nodes);
+    assert_int_equal(__builtin_popcount(nodes), voters.count / 2 + 1);
+}
+
+static void a_change_without_a_command_needs_every_possible_voter(void **state)
+{
+    (void)state;
+    struct world world = half_replaced(2);
+    expect_needed(&world, 0x03);
+    member(&world, 3, MEMBER_STANDBY);
+    expect_needed(&world, 0x05);
+    member(&world, 4, MEMBER_STANDBY);
+    expect_needed(&world, 0x0d);
+    member(&world, 5, MEMBER_STANDBY);
+    assert_int_equal(members_unanimous(&world.members, &world.view).count, 0);
+    world.view.nodes[4].has_log = false;
+    expect_needed(&world, 0x0d);
+
+    world = half_replaced(4);
+    expect_needed(&world, 0x0b);
+    world.view.earlier = (struct consensus_voters){{1, 2, 3, 4, 5}, 5};
+    expect_needed(&world, 0x13);
+    world.view.nodes[4].reachable = false;
+    assert_int_equal(members_unanimous(&world.members, &world.view).count, 0);
+}
+
 static void a_node_that_missed_its_removal_breaks_a_tie(void **state)
 {
     (void)state;
@@ -379,6 +427,7 @@ int main(void)
         cmocka_unit_test(a_new_life_takes_the_place_of_the_old_one),
         cmocka_unit_test(an_old_life_that_still_speaks_is_not_replaced),
         cmocka_unit_test(a_new_member_that_copies_in_silence_stays),
+        cmocka_unit_test(a_change_without_a_command_needs_every_possible_voter),
         cmocka_unit_test(one_change_waits_for_the_other),
         cmocka_unit_test(no_vote_goes_that_the_others_need),
         cmocka_unit_test(a_life_that_never_voted_is_followed_by_the_next),

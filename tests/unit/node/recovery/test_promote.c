@@ -175,7 +175,7 @@ static void an_intact_voter_passes_over_only_uncommitted_entries(void **state)
         uint64_t run; /* 0: an earlier release */
         uint32_t forced;
     } cases[] = {
-        {{{1, 2}, 2}, {TERM - 1, OWN}, 1, 2},     {{{1}, 1}, {TERM - 1, OWN}, 1, 2},
+        {{{1, 2}, 2}, {TERM - 1, OWN}, 1, 3},     {{{1}, 1}, {TERM - 1, OWN}, 1, 3},
         {{{1, 2}, 2}, {TERM - 1, OWN + 1}, 1, 0}, {{{1, 2}, 2}, {TERM, OWN}, 1, 0},
         {{{1, 2, 3}, 3}, {TERM - 1, OWN}, 1, 0},  {{{1, 2, 4}, 3}, {TERM - 1, OWN}, 1, 0},
         {{{2}, 1}, {TERM - 1, OWN}, 1, 0},        {{{0}, 0}, {TERM - 1, OWN}, 1, 0},
@@ -183,12 +183,28 @@ static void an_intact_voter_passes_over_only_uncommitted_entries(void **state)
     };
     listed.list[2].role = MEMBER_STANDBY;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        const struct peer_log third = {
-            .end = {TERM, OWN + 1}, .committed = cases[i].committed, .voters = cases[i].voters};
+        const struct peer_log third = {.end = {TERM, OWN + 1},
+                                       .term = consensus_forced_term(TERM),
+                                       .committed = cases[i].committed,
+                                       .voters = cases[i].voters};
         node_peer(&rig->node, 3)->history.report.run = cases[i].run;
         wait_with(rig, third, 2);
         assert_int_equal(forced.count, cases[i].forced);
     }
+}
+
+static void the_other_voters_first_leave_their_term(void **state)
+{
+    struct node_rig *rig = *state;
+    listed.list[2].role = MEMBER_STANDBY;
+    struct peer_log third = {.end = {TERM - 1, OWN}, .term = TERM};
+    wait_with(rig, third, 2);
+    assert_int_equal(forced.count, 0);
+    third.term = promote_wanted_term(&rig->node);
+    assert_true(third.term > TERM + RAFT_FORCED_TERMS);
+    wait_with(rig, third, 0);
+    assert_true(consensus_voters_have(&forced, 3) && !consensus_voters_have(&forced, NEW_ID));
+    assert_int_equal(promote_wanted_term(&rig->node), 0);
 }
 
 static void forces_only_on_command(struct node_rig *rig, uint32_t voters)
@@ -242,6 +258,10 @@ static void an_absent_node_counts_only_if_it_may_be_a_member(void **state)
     assert_false(promote_vouches(node, asker));
     asker->log.members_index = listed.index + 1;
     assert_true(promote_vouches(node, asker));
+    listed.settled = false;
+    assert_true(promote_vouches(node, asker));
+    node->consensus->guard.stored = (struct consensus_end){TERM, OWN + 1};
+    assert_false(promote_vouches(node, asker));
 }
 
 static void the_copy_of_a_removed_node_is_forgotten(void **state)
@@ -271,6 +291,7 @@ int main(void)
         TEST(a_permission_for_the_replaced_node_does_not_hide_the_absent_one),
         TEST(a_log_that_is_replaced_leaves_its_newest_members),
         TEST(an_intact_voter_passes_over_only_uncommitted_entries),
+        TEST(the_other_voters_first_leave_their_term),
         TEST(a_non_voter_needs_the_command),
         TEST(a_new_disk_needs_the_command),
         TEST(a_node_that_would_get_no_vote_names_no_command),
