@@ -28,8 +28,8 @@ struct fence {
     uint64_t first_ms; /* met from then */
     uint64_t last_ms;  /* until then */
     bool keeps_ledger; /* only this node's log differs from that quorum's */
-    uint32_t era;      /* of a paying quorum, and above this node's */
-    uint64_t era_ms;   /* when one of its nodes was last heard */
+    uint32_t era;      /* above this node's: of a paying quorum, or of a peer that it lags behind */
+    uint64_t era_ms;   /* when such a node was last heard */
     /* In the places of node->peers: its ticket is newer than the process of every peer. */
     bool is_asked_again[NODES_MAX];
 };
@@ -270,17 +270,42 @@ void fence_send(struct node *node, const struct peer_state *peer)
 
 /* ---- whom this node hears ------------------------------------------------------------------- */
 
+/* A release before 0.6.0 sends no history report. */
+static uint32_t peer_log_era(const struct peer_state *peer)
+{
+    const struct link_history *report = &peer->history.report;
+    return consensus_era(report->run != 0 ? report->end.term : peer->log.end.term);
+}
+
 /*
  * A supervisor may restart the nodes that gave way. And nodes that only lag behind `proceed` can
  * still be a quorum of the earlier voters, which would lead in a term of the later era.
  */
-static bool may_form_second_quorum(const struct node *node, const struct peer_history *history)
+static bool may_form_second_quorum(const struct node *node, const struct peer_state *peer)
 {
     const struct fence *fence = node->fence;
     return !fence->pays && !MUTANT("second-quorum-forms") &&
            (is_recent(node, fence->last_ms, RIVAL_GONE_MS) ||
             (is_recent(node, fence->era_ms, RIVAL_GONE_MS) && own_era(node) < fence->era &&
-             consensus_era(history->report.end.term) < fence->era));
+             peer_log_era(peer) < fence->era));
+}
+
+/*
+ * A new disk fits both histories, and may have a term of the later one. If the abandoned side
+ * elected a leader in that era, the side that ran `proceed` could give way to it.
+ */
+bool fence_has_other_term(const struct node *node, const struct peer_state *peer)
+{
+    const uint64_t own = consensus_term(node->consensus);
+    const uint64_t term = own > peer->history.report.term ? own : peer->history.report.term;
+    for (uint32_t i = 0; i < node->peers_count && !MUTANT("era-taken"); i++) {
+        const uint32_t era = consensus_era(node->peers[i].history.report.committed.term);
+        if (era > peer_log_era(peer) && era > log_era(node) && era <= consensus_era(term) &&
+            fence_peer_differs(node, &node->peers[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool fence_admits(const struct node *node, const struct peer_state *peer)
@@ -288,7 +313,8 @@ bool fence_admits(const struct node *node, const struct peer_state *peer)
     const struct peer_history *history = &peer->history;
     const bool is_compared = history->report.run == 0 || MUTANT("heard-before-compared") ||
                              history->report.echo == node->run + history->breaks;
-    return is_compared && !differs(history) && !may_form_second_quorum(node, history);
+    return is_compared && !differs(history) && !may_form_second_quorum(node, peer) &&
+           !fence_has_other_term(node, peer);
 }
 
 /* A sole voter exits if a peer may have gone on without it (told.c), but not for an older peer. */
@@ -350,14 +376,17 @@ static void rival_meet(struct node *node, uint32_t id, bool keeps_ledger)
     fence->keeps_ledger = keeps_ledger && (is_new || fence->keeps_ledger);
 }
 
-/* Returns whether a peer that says this is in a paying quorum of a later era. */
-static bool later_quorum_note(struct node *node, bool pays, uint32_t era)
+/* Returns whether the era, in which a peer has committed, is later than this node's. */
+static bool later_era_note(struct node *node, uint32_t era)
 {
-    if (!pays || era <= own_era(node)) {
+    if (era <= own_era(node)) {
         return false;
     }
-    node->fence->era = era;
-    node->fence->era_ms = clock_monotonic_ms(node->clock);
+    struct fence *fence = node->fence;
+    if (era >= fence->era || !is_recent(node, fence->era_ms, RIVAL_GONE_MS)) {
+        fence->era = era;
+        fence->era_ms = clock_monotonic_ms(node->clock);
+    }
     return true;
 }
 
@@ -380,10 +409,14 @@ static void report_take(struct node *node, struct peer_state *peer,
     const struct history_mark own = ledger_mark(node);
     history->ahead = own.seq < history->ahead.seq ? history->ahead : report->ledger;
     const uint32_t era = consensus_era(report->committed.term);
-    const bool prevails = later_quorum_note(node, report->pays, era) ||
+    const bool prevails = (report->pays && later_era_note(node, era)) ||
                           ((report->pays || MUTANT("yields-to-one")) &&
                            (era == own_era(node) || MUTANT("era-ignored")));
     if (!differs(history)) {
+        /* A log of that era may be the longest, and need the votes of nodes that lag. */
+        if (is_answer && log_era(node) < era && !MUTANT("era-carried")) {
+            (void)later_era_note(node, era);
+        }
         return;
     }
     peer->answers = false;
@@ -421,7 +454,7 @@ void fence_on_handshake(void *data, uint32_t id, const struct consensus_standing
 {
     struct node *node = data;
     struct peer_state *peer = node_peer(node, id);
-    if (later_quorum_note(node, theirs->pays, theirs->era) && (is_replaced || node->fence->pays)) {
+    if (theirs->pays && later_era_note(node, theirs->era) && (is_replaced || node->fence->pays)) {
         rival_meet(node, id, false);
     }
     if (peer != NULL && is_replaced && (theirs->pays || !node->fence->pays)) {

@@ -43,6 +43,8 @@ void fence_on_handshake(void *data, uint32_t id, const struct consensus_standing
                         bool is_replaced);
 /* May Raft hear this peer, and may requests be forwarded to it? */
 bool fence_admits(const struct node *node, const struct peer_state *peer);
+/* Would this node and the peer share a term of another history's era, which their logs lack? */
+bool fence_has_other_term(const struct node *node, const struct peer_state *peer);
 /* Is the peer running with another history? */
 bool fence_peer_differs(const struct node *node, const struct peer_state *peer);
 /* Has this incarnation committed other entries? It then has none of this node's later ones. */

@@ -570,7 +570,7 @@ void told_on_log(struct node *node, uint32_t id, const struct link_log *told)
     /* doubt.c takes a raised term as proof that this disk has taken part in Raft. */
     const bool may_raise = consensus_stored_end(node->consensus).index != first_index(node) ||
                            (log->judged && !node->told->unheard && !node->told->accused);
-    if (told->wanted_term != 0 && may_raise &&
+    if (told->wanted_term != 0 && may_raise && !fence_has_other_term(node, peer) &&
         consensus_raise_term(node->consensus, id, told->wanted_term)) {
         node->gossip_at_ns = 0;
     }

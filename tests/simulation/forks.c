@@ -413,6 +413,74 @@ void forks_stale_witness(struct dice *dice)
     pay_one(leader_of(ALL));
 }
 
+/* A leader of the abandoned side in the era of `proceed` would make the wrong side give way. */
+static void eras_watch(uint32_t seconds)
+{
+    const uint64_t end_ns = world.now_ns + seconds * SECONDS;
+    while (world.now_ns < end_ns && world_step()) {
+        for (const struct process *one = processes; one <= &processes[processes_count]; one++) {
+            if (one->is_apart && process_serves(one) &&
+                consensus_role(one->consensus) == ROLE_LEADER &&
+                consensus_era(consensus_term(one->consensus)) != 0) {
+                world_fail("scenario: node %u leads the abandoned side in a later era", one->id);
+            }
+        }
+    }
+}
+
+/*
+ * The side that ran `proceed` loses a disk, and so its quorum. The new disk fits both histories,
+ * and must not carry a term across. Either it hears both sides, or they hear each other.
+ */
+void forks_split_new_disk(struct dice *dice)
+{
+    const struct sides sides = sides_make(dice);
+    struct process *empty = other_than(nodes_apart() | bit(sides.first) | bit(sides.fresh));
+    pass(2 * SECONDS);
+    joins_replace(empty);
+    pass(4 * SECONDS);
+    stop_cleanly(empty);
+    empty->disk.term = sides.first->disk.term; /* as after a vote in a failed election */
+    revive(empty);
+    pass(2 * SECONDS);
+    const bool hears_both = dice_chance(dice, 50);
+    for (const struct process *one = processes; one <= sides.old; one++) {
+        pair_cut(empty, one, !hears_both && !one->is_apart);
+        pair_cut(sides.first, one, hears_both ? one->is_apart : one == empty);
+    }
+    eras_watch(WAIT_S);
+    wire_heal();
+    process_end(sides.third, DEATH_KILL); /* as the status says */
+    sides_proceed(sides.third);
+    revive(sides.third);
+    if (sides_write(MEETING_S) != 0) {
+        world_fail("scenario: both sides acknowledge after a second `proceed`");
+    }
+    process_end(sides.old, DEATH_KILL);
+    while (nodes_apart() != 0) {
+        apart_replace(other_than(~nodes_apart()));
+    }
+}
+
+/* The earlier voters only lag. They return while the side that ran `proceed` has no quorum. */
+void forks_split_lagging(struct dice *dice)
+{
+    const struct sides sides = idle_sides_make();
+    pass(2 * SECONDS);
+    stop_cleanly(sides.fresh);
+    stop_cleanly(sides.third);
+    stop_cleanly(sides.old);
+    pass(dice_between(dice, 2000, 3000) * MILLISECONDS);
+    wire_heal();
+    revive(sides.third);
+    revive(sides.old);
+    eras_watch(2);
+    process_end(sides.old, DEATH_KILL);
+    revive(sides.fresh);
+    apart_replace(sides.third);
+    pay_one(leader_of(ALL));
+}
+
 /* Any of the links between the sides heal. */
 void forks_split_site(struct dice *dice)
 {

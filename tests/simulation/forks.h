@@ -12,6 +12,8 @@ void forks_older_point(struct dice *dice);
 void forks_split_site(struct dice *dice);
 void forks_split_torn(struct dice *dice);
 void forks_split_corrupt(struct dice *dice);
+void forks_split_new_disk(struct dice *dice);
+void forks_split_lagging(struct dice *dice);
 void forks_stale_witness(struct dice *dice);
 void forks_old_boots_first(struct dice *dice);
 void forks_old_beside_new(struct dice *dice);

@@ -398,6 +398,8 @@ static const struct scenario {
                  {"split-site", 3, forks_split_site},
                  {"split-torn", 3, forks_split_torn},
                  {"split-corrupt", 3, forks_split_corrupt},
+                 {"split-new-disk", 5, forks_split_new_disk},
+                 {"split-lagging", 3, forks_split_lagging},
                  {"stale-witness", 3, forks_stale_witness},
                  {"old-boots-first", 3, forks_old_boots_first},
                  {"old-beside-new", 3, forks_old_beside_new},

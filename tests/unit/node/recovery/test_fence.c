@@ -193,6 +193,69 @@ static void hear(struct node *node, uint32_t id, struct link_history report)
                        &(struct link_item){.kind = LINK_HISTORY, .history = report});
 }
 
+/* The report of a peer that has committed in the next era, and has no quorum now. */
+static struct link_history in_next_era(const struct node *node)
+{
+    struct link_history report = at(node, 40);
+    report.term = report.committed.term = report.end.term = TERM + RAFT_FORCED_TERMS;
+    report.shared = (struct consensus_end){0};
+    return report;
+}
+
+static void only_a_node_that_lags_by_an_era_ignores_others_that_do(void **state)
+{
+    struct node_rig *rig = *state;
+    struct node *node = &rig->node;
+    struct link_history lagging = at(node, 15);
+    struct link_history uncompared = in_next_era(node);
+    uncompared.echo = 0;
+    hear(node, 3, uncompared);
+    assert_true(admits(node, lagging));
+    hear(node, 3, in_next_era(node));
+    assert_false(admits(node, lagging));
+    assert_true(fence_admits(node, node_peer(node, 3)));
+
+    rig->now_ns += (PEER_CONNECT_MS + PEER_SILENT_MS) * UINT64_C(1000000);
+    assert_true(admits(node, lagging));
+    node->consensus->raft->trail.records[0].term = TERM + RAFT_FORCED_TERMS;
+    node->consensus->raft->last_applied = 0; /* it does not know that its log is committed */
+    hear(node, 3, in_next_era(node));
+    assert_true(admits(node, lagging));
+}
+
+static void a_new_disk_does_not_pass_on_the_term_of_another_history(void **state)
+{
+    struct node *node = &((struct node_rig *)*state)->node;
+    struct link_history empty = at(node, 0);
+    empty.term = TERM + RAFT_FORCED_TERMS;
+    assert_true(admits(node, empty)); /* an interrupted `proceed` also raises the term */
+    struct link_history other = in_next_era(node);
+    other.match = HISTORY_FORKED;
+    hear(node, 3, other);
+    assert_false(admits(node, empty));
+    assert_true(admits(node, at(node, 0)));
+    node->consensus->raft->current_term = empty.term;
+    assert_false(admits(node, at(node, 15)));
+    assert_true(admits(node, in_next_era(node)));
+}
+
+static void a_lagging_node_hears_a_leader_of_an_earlier_release(void **state)
+{
+    struct node *node = &((struct node_rig *)*state)->node;
+    hear(node, 3, in_next_era(node));
+    node_peer(node, 2)->log.end = in_next_era(node).end;
+    assert_true(fence_admits(node, node_peer(node, 2)));
+}
+
+static void the_latest_of_two_eras_counts(void **state)
+{
+    struct node *node = &((struct node_rig *)*state)->node;
+    struct link_history latest = in_next_era(node);
+    latest.term = latest.committed.term = latest.end.term = TERM + 2 * RAFT_FORCED_TERMS;
+    hear(node, 3, latest);
+    assert_false(admits(node, in_next_era(node)));
+}
+
 static struct link_history report_for(struct node_rig *rig, uint32_t id)
 {
     struct link_item item;
@@ -348,6 +411,10 @@ int main(void)
         TEST(a_leader_or_a_later_log_must_have_what_is_committed),
         TEST(each_broken_link_needs_a_new_comparison),
         TEST(two_quorums_of_different_eras_differ_even_when_idle),
+        TEST(only_a_node_that_lags_by_an_era_ignores_others_that_do),
+        TEST(a_new_disk_does_not_pass_on_the_term_of_another_history),
+        TEST(a_lagging_node_hears_a_leader_of_an_earlier_release),
+        TEST(the_latest_of_two_eras_counts),
         TEST(a_peer_is_left_behind_while_it_goes_on_in_an_earlier_era),
         TEST(a_witness_needs_this_history_and_era),
         TEST(a_witness_asks_again_after_each_restart_of_a_peer),
