@@ -110,7 +110,18 @@ class Removal(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(world._go_on.call_count, losses)
 
 
-class Strays(unittest.TestCase):
+class Strays(unittest.IsolatedAsyncioTestCase):
+    async def test_moved_may_refuse_only_a_stray_that_has_replaced_its_ledger(self):
+        node = mock.Mock(command=mock.AsyncMock(return_value=(65, "do not belong together")))
+        world = mock.Mock(nodes=[node], copies={node: False}, rejoining=set())
+        world.is_faulty.return_value = world.has.return_value = False
+        for world.strays, node.data.glob.return_value in (([], ["kept"]), ([node], [])):
+            with self.assertRaisesRegex(Failure, "moved-failed"):
+                await runbooks.Operator(world)._confirm(node)
+        node.data.glob.return_value = ["kept"]
+        await runbooks.Operator(world)._confirm(node)
+        self.assertEqual(world.rejoining, {node})
+
     def test_a_running_one_is_replaced_only_after_it_has_rejected_a_ledger(self):
         world = mock.Mock(nodes=["exited", "rejects", "silent", "caught up"], moving=[],
                           strays=["exited", "rejects", "silent"], stranded=["exited"],

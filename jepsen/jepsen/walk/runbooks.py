@@ -219,9 +219,12 @@ class Operator:
         world = self.world
         status, output = await node.command("moved")
         world.note(f"moved on {node}: status {status}: {output}")
+        # Until it rejoins, a stray can have the cluster's ledger beside its own history's log.
+        is_mixed = node in world.strays and "do not belong together" in output and \
+            any(node.data.glob("ledger.kept-*"))
         if status == 0:
             world.copies.pop(node, None)
-        elif status == BAD_DATA and world.is_faulty(node):
+        elif status == BAD_DATA and (world.is_faulty(node) or is_mixed):
             if world.copies.pop(node, None) is not None:
                 world.rejoining.add(node)
         elif status != TRY_AGAIN and node in world.nodes and not world.has(node, "full"):
