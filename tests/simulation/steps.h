@@ -53,6 +53,20 @@ static inline void kill_one(struct process *process)
     process_end(process, DEATH_POWER);
 }
 
+static inline void all_kill(void)
+{
+    for (uint32_t i = 0; i < processes_count; i++) {
+        process_end(&processes[i], DEATH_KILL);
+    }
+}
+
+static inline void leader_require(const struct process *leader, uint64_t term)
+{
+    if (process_leader() != leader || consensus_term(leader->consensus) != term) {
+        world_fail("scenario: a returning machine has stopped leader %u", leader->id);
+    }
+}
+
 static inline void stop_record(void *node)
 {
     short_log_close(node);

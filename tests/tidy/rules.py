@@ -76,7 +76,7 @@ WITHOUT_TEST = {
     "node/recovery/short_log.c": "tests/cluster/test_unclean_stop.py",
     "node/recovery/waiver.c": "tests/unit/node/recovery/test_promote.c",
     "consensus/raft/sole_voter.c": "tests/cluster/test_resize.py",
-    "consensus/raft/incarnation.c": "tests/simulation/forks.c",
+    "consensus/raft/incarnation.c": "tests/simulation/forks_replaced.c",
     "consensus/raft/stamps.c": "tests/unit/node/recovery/test_fence.c",
     "node/recovery/discarded.c": "tests/cluster/test_unclean_stop.py",
     "node/datadir/run_marker.c": "tests/cluster/test_unclean_stop.py",
