@@ -266,6 +266,9 @@ class Full(Case):
     def test_the_copy_is_shared_with_release_0_5_0(self):
         self.share_copy("39622711")
 
+    def test_the_copy_is_shared_with_release_0_6_0(self):
+        self.share_copy("57ecea50")
+
     def share_copy(self, commit):
         self.new_ledger()
         add_history(self.client, self.nodes)

@@ -10,9 +10,9 @@ from book import Book, Stream, check_stream
 from client import new_id, payment
 from cluster import wait_until
 from harness import case
-from releases import (DATA, FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD, TRY_AGAIN, answers_to,
-                      check_answers, check_odd_references, common_history, daemon, first_history,
-                      questions_about, release_build, send_all, take_over)
+from releases import (DATA, FIFTH, FIRST, FOURTH, SECOND, SEVENTH, SIXTH, THIRD, TRY_AGAIN,
+                      answers_to, check_answers, check_odd_references, common_history, daemon,
+                      first_history, questions_about, release_build, send_all, take_over)
 
 SMALL_LOG = "snapshot_mb = 1  snapshot_trailing = 64"
 
@@ -81,6 +81,10 @@ async def upgraded_node_by_node(run, commit, level):
         assert before["level"] == level
         assert (await client.settled("cluster.upgrade", {}))["level"] == before["level_known"] > 1
         await stream.flowing(30)
+        if level == before["level_known"]:  # nothing prevents a complete rollback
+            for number in cluster.nodes:
+                await restart(cluster, stream, number, old)
+            client = await run.client(cluster, 2)
     finally:
         stream.stopping = True
     await stream.stop()
@@ -115,10 +119,15 @@ async def the_sixth_release_is_upgraded_node_by_node(run):
     await upgraded_node_by_node(run, SIXTH, 5)
 
 
+@case(120)
+async def the_seventh_release_is_upgraded_node_by_node_and_back(run):
+    await upgraded_node_by_node(run, SEVENTH, 6)
+
+
 @case(90)
 async def a_node_that_still_runs_an_earlier_release_is_backed_up(run):
     """The package is installed, and cron runs the new program, before the node is restarted."""
-    for commit in (SIXTH, FIFTH, FOURTH, SECOND, THIRD):
+    for commit in (SEVENTH, SIXTH, FIFTH, FOURTH, SECOND, THIRD):
         cluster = run.cluster(nodes=1)
         cluster.build = release_build(commit)
         cluster.format()

@@ -65,6 +65,11 @@ async def release_39622711(run):
     await check(run, "39622711")
 
 
+@case(120)
+async def release_57ecea50(run):
+    await check(run, "57ecea50")
+
+
 @case()
 async def only_additions_pass(_run):
     def paths(old, new):

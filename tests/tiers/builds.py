@@ -3,7 +3,7 @@ import functools
 
 from piece import TOP, Piece
 
-RELEASES = ("ce315c18", "beb403e3", "75058d70", "c8ce1963", "4afd7926", "39622711")
+RELEASES = ("ce315c18", "beb403e3", "75058d70", "c8ce1963", "4afd7926", "39622711", "57ecea50")
 SOURCES = ("base/", "ledger/", "consensus/", "gateway/", "node/", "cli/")
 TEST_SOURCES = ("tests/unit/", "tests/fuzz/", "tests/support/", "tests/simulation/")
 PRODUCT = (*SOURCES, "CMake", "cmake/", "scripts/build", "tests/CMakeLists.txt")
@@ -45,10 +45,11 @@ TESTS = build("tests", f"scripts/build release {EVERYTHING} payledger-micro",
               "release/payledger-sim", 35, lines("*.c", *TEST_SOURCES), after=(PROGRAMS,))
 RELEASE = (PROGRAMS, TESTS)
 ASAN = preset("asan", EVERYTHING, 110)
-LAST_RELEASE = releases("last-release", RELEASES[-1:])
+# With the release before it, which has the previous feature level.
+LAST_RELEASE = releases("last-release", RELEASES[-2:])
 
 # Not for CI.
-OLDER_RELEASES = releases("older-releases", RELEASES[:-1])
+OLDER_RELEASES = releases("older-releases", RELEASES[:-2])
 NEXT = preset("next", "payledgerd", 25)
 OTHER_VERSIONS = (LAST_RELEASE, OLDER_RELEASES, NEXT)
 MUTANTS = preset("mutants", EVERYTHING, 70)

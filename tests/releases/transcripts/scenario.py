@@ -210,6 +210,15 @@ payledger payment get fuel --json
 payledger account get card --json
 payledger account list --main card --json
 """
+SINCE_57ECEA50 = f"""
+payledger period date-expiries on --json
+payledger user update app --may rate --json
+payledger reserve card shop '4.00 EUR' --force --for 1h --reference advice {ID}81 --json
+payledger statement card --with-expiring --with-metadata --json
+payledger period date-expiries off --json
+payledgerd backup --config cluster.conf --node 1 --to backup --merge
+payledgerd check --from backup --record-failure-only
+"""
 DATED_CSV = "debit,credit,amount,currency,effective_at\nbank,shop,2.00,EUR,01/02/2020\n"
 
 
@@ -309,6 +318,7 @@ def steps(checkout, build):
     fourth = os.path.exists(os.path.join(checkout, "sdk", "go"))
     fifth = os.path.exists(os.path.join(checkout, "docs", "internals", "reads.md"))
     sixth = os.path.exists(os.path.join(checkout, "docs", "guides", "cards.md"))
+    seventh = os.path.exists(os.path.join(checkout, "docs", "guides", "node-choice.md"))
     first = not third and not os.path.exists(os.path.join(checkout, "docs", "batch.md"))
     yield {"cluster": "new", "name": "cluster for the examples"}
     yield from documented(checkout)
@@ -331,6 +341,7 @@ def steps(checkout, build):
         yield {"write": "dated.csv", "name": "dated.csv", "text": DATED_CSV}
         yield from commands(SINCE_4AFD7926)
     yield from commands(SINCE_39622711 if sixth else "")
+    yield from commands(SINCE_57ECEA50 if seventh else "")
     yield {"metrics": "all", "name": "metrics"}
     yield {"methods": "all", "name": "methods"}
     yield from flags(build)
