@@ -358,7 +358,8 @@ static enum status pair_read(const char *certificate_path, const char *key_path,
     BIO_free(key_file);
     X509 *found = key_read != NULL ? PEM_read_bio_X509(file, NULL, tls_no_pass_phrase, NULL) : NULL;
     if (found == NULL) {
-        status = report_openssl(report, key_read == NULL ? key_path : certificate_path);
+        const char *path = key_read == NULL ? key_path : certificate_path;
+        status = report_failure(report, STATUS_TLS, path, tls_file_error(path, key_read == NULL));
     }
     while (found != NULL && X509_check_private_key(found, key_read) != 1) {
         X509_free(found);
@@ -549,7 +550,7 @@ enum status certificate_revoke_node(const char *dir, uint32_t node_id, char *err
     X509 *certificate = PEM_read_bio_X509(file, NULL, tls_no_pass_phrase, NULL);
     BIO_free(file);
     if (certificate == NULL) {
-        return report_openssl(report, paths[1]);
+        return report_failure(report, STATUS_TLS, paths[1], tls_file_error(paths[1], false));
     }
     const struct digest key = tls_certificate_key(certificate);
     X509_free(certificate);

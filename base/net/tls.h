@@ -43,8 +43,14 @@ struct digest tls_context_key(const struct tls_context *context);
 uint64_t tls_context_trust(const struct tls_context *context);
 /* Does the own certificate, which it must have, name this DNS name or IP address? */
 bool tls_context_names(const struct tls_context *context, const char *host);
-/* Why a peer that trusts the same CAs would reject the own certificate now, or NULL. */
-const char *tls_context_objection(const struct tls_context *context, bool *is_about_ca);
+/* Why a party that trusts the same CAs would reject the own certificate, or NULL. Only peers need
+ * it to allow client use. */
+const char *tls_context_objection(const struct tls_context *context, bool has_peers,
+                                  bool checks_times, bool *is_about_ca);
+/* Why a handshake in memory fails between two sides with this client context, or NULL. It finds
+ * what OpenSSL's configuration or the TLS version rules out, and ignores the certificates' times.
+ */
+const char *tls_context_trial(struct tls_context *context);
 
 /* When the own certificate and that of its CA end: seconds since 1970; 0: there is none. */
 struct tls_ends {
@@ -52,6 +58,8 @@ struct tls_ends {
     int64_t own_s;
     int64_t ca_s;   /* the earliest of the root and the intermediate CAs */
     uint64_t chain; /* a fingerprint of all these certificates */
+    /* Left to the caller: whether it verified them for peers, and found more than wrong times. */
+    bool has_peers, is_rejected;
 };
 struct tls_ends tls_context_ends(const struct tls_context *context);
 
@@ -60,7 +68,8 @@ static inline int64_t tls_first_end_s(int64_t own_s, int64_t ca_s)
     return ca_s != 0 && ca_s < own_s ? ca_s : own_s;
 }
 
-#define TLS_CA_REMEDY "docs/operations/certificates.md#replace-the-ca"
+#define TLS_KEY_MISMATCH "the key does not match the certificate"
+#define TLS_CA_REMEDY    "docs/operations/certificates.md#replace-the-ca"
 
 /*
  * From now on tls_open takes the certificates of `fresh`, which was opened with the same options

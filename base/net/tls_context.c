@@ -16,6 +16,7 @@
 #include <openssl/x509v3.h>
 
 enum { SECONDS_PER_DAY = 86400 };
+enum { TRIAL_STEPS_MAX = 64 }; /* a step passes up to 17 KiB, and a chain has at most 100 KiB */
 
 /* The number in a URI "urn:payledger:node:N" with N = [1-9][0-9]{0,4}; 0 for any other text. */
 static uint32_t node_of_uri(struct text uri)
@@ -65,16 +66,11 @@ struct digest tls_certificate_key(const X509 *certificate)
     return digest_of(ASN1_STRING_get0_data(key), (size_t)ASN1_STRING_length(key));
 }
 
-static void error_write(char *error, size_t error_size, const char *what, const char *path)
+static void error_write(char *error, size_t error_size, const char *what, const char *path,
+                        const char *reason)
 {
     assert(error != NULL || error_size == 0);
-    const char *reason = tls_error_text(ERR_peek_error());
-    if (path != NULL) {
-        (void)snprintf(error, error_size, "%s %s: %s", what, path, reason);
-    } else {
-        (void)snprintf(error, error_size, "%s: %s", what, reason);
-    }
-    ERR_clear_error();
+    (void)snprintf(error, error_size, "%s %s: %s", what, path, reason);
 }
 
 int tls_no_pass_phrase(char *text, int size, int writing, void *data)
@@ -142,22 +138,38 @@ static bool context_load(SSL_CTX *ssl, const struct tls_options *options, char *
                          size_t error_size)
 {
     if (options->ca_path != NULL && SSL_CTX_load_verify_file(ssl, options->ca_path) != 1) {
-        error_write(error, error_size, "CA", options->ca_path);
+        error_write(error, error_size, "CA", options->ca_path,
+                    tls_file_error(options->ca_path, false));
         return false;
     }
     if (options->cert_path == NULL) {
         return true;
     }
     if (SSL_CTX_use_certificate_chain_file(ssl, options->cert_path) != 1) {
-        error_write(error, error_size, "certificate", options->cert_path);
+        error_write(error, error_size, "certificate", options->cert_path,
+                    tls_file_error(options->cert_path, false));
         return false;
     }
-    /* Checks too that the key belongs to the certificate. */
-    if (SSL_CTX_use_PrivateKey_file(ssl, options->key_path, SSL_FILETYPE_PEM) != 1) {
-        error_write(error, error_size, "key", options->key_path);
+    BIO *file = BIO_new_file(options->key_path, "r");
+    EVP_PKEY *key =
+        file != NULL ? PEM_read_bio_PrivateKey(file, NULL, tls_no_pass_phrase, NULL) : NULL;
+    BIO_free(file);
+    if (key == NULL) {
+        error_write(error, error_size, "key", options->key_path,
+                    tls_file_error(options->key_path, true));
         return false;
     }
-    return true;
+    /* The first call accepts a key of another type, and leaves the context without a certificate.
+     */
+    const bool matches =
+        SSL_CTX_use_PrivateKey(ssl, key) == 1 && SSL_CTX_check_private_key(ssl) == 1;
+    EVP_PKEY_free(key);
+    if (!matches) {
+        (void)snprintf(error, error_size,
+                       "key %s: " TLS_KEY_MISMATCH " %s: install both files of one pair",
+                       options->key_path, options->cert_path);
+    }
+    return matches;
 }
 
 enum status tls_context_open(struct tls_context **context, const struct tls_options *options,
@@ -177,7 +189,7 @@ enum status tls_context_open(struct tls_context **context, const struct tls_opti
     struct tls_context *made = calloc(1, sizeof *made);
     SSL_CTX *ssl = SSL_CTX_new(options->server ? TLS_server_method() : TLS_client_method());
     if (made == NULL || ssl == NULL || !context_configure(ssl, options)) {
-        error_write(error, error_size, "TLS", NULL);
+        (void)snprintf(error, error_size, "TLS: %s", tls_error_text(ERR_peek_error()));
         goto fail;
     }
     if (!context_load(ssl, options, error, error_size)) {
@@ -193,6 +205,7 @@ enum status tls_context_open(struct tls_context **context, const struct tls_opti
     return STATUS_OK;
 
 fail:
+    ERR_clear_error();
     SSL_CTX_free(ssl);
     free(made);
     return STATUS_TLS;
@@ -265,8 +278,18 @@ uint64_t tls_context_trust(const struct tls_context *context)
     return sum;
 }
 
+static int times_ignore(int valid, X509_STORE_CTX *store)
+{
+    const int error = X509_STORE_CTX_get_error(store);
+    if (error != X509_V_ERR_CERT_NOT_YET_VALID && error != X509_V_ERR_CERT_HAS_EXPIRED) {
+        return valid;
+    }
+    X509_STORE_CTX_set_error(store, X509_V_OK);
+    return 1;
+}
+
 /* Verifies the own certificate as a peer would. The caller frees the result, which can be NULL. */
-static X509_STORE_CTX *own_verify(const struct tls_context *context, int purpose)
+static X509_STORE_CTX *own_verify(const struct tls_context *context, int purpose, bool checks_times)
 {
     STACK_OF(X509) *sent = NULL;
     X509_STORE_CTX *store = X509_STORE_CTX_new();
@@ -279,18 +302,22 @@ static X509_STORE_CTX *own_verify(const struct tls_context *context, int purpose
     } else {
         X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(store),
                                          SSL_CTX_get_security_level(context->ssl));
+        if (!checks_times) {
+            X509_STORE_CTX_set_verify_cb(store, times_ignore);
+        }
         (void)X509_verify_cert(store);
     }
     ERR_clear_error();
     return store;
 }
 
-const char *tls_context_objection(const struct tls_context *context, bool *is_about_ca)
+const char *tls_context_objection(const struct tls_context *context, bool has_peers,
+                                  bool checks_times, bool *is_about_ca)
 {
     static const int purposes[] = {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT};
     int error = X509_V_OK;
-    for (size_t i = 0; i < ARRAY_COUNT(purposes) && error == X509_V_OK; i++) {
-        X509_STORE_CTX *store = own_verify(context, purposes[i]);
+    for (size_t i = 0; i < (has_peers ? ARRAY_COUNT(purposes) : 1) && error == X509_V_OK; i++) {
+        X509_STORE_CTX *store = own_verify(context, purposes[i], checks_times);
         error = store != NULL ? X509_STORE_CTX_get_error(store) : X509_V_ERR_OUT_OF_MEM;
         *is_about_ca = store != NULL && X509_STORE_CTX_get_error_depth(store) > 0;
         X509_STORE_CTX_free(store);
@@ -298,6 +325,48 @@ const char *tls_context_objection(const struct tls_context *context, bool *is_ab
     return error == X509_V_OK                    ? NULL
            : error == X509_V_ERR_INVALID_PURPOSE ? "it must allow both serverAuth and clientAuth"
                                                  : X509_verify_cert_error_string(error);
+}
+
+/* The server finishes last, when it has verified the client. */
+static bool trial_run(SSL *client, SSL *server)
+{
+    BIO *ends[2] = {NULL, NULL};
+    if (client == NULL || server == NULL || SSL_set_ssl_method(server, TLS_server_method()) != 1 ||
+        BIO_new_bio_pair(&ends[0], 0, &ends[1], 0) != 1) {
+        return false;
+    }
+    SSL *const sides[2] = {client, server};
+    for (size_t i = 0; i < ARRAY_COUNT(sides); i++) {
+        SSL_set_bio(sides[i], ends[i], ends[i]);
+        SSL_set_verify(sides[i], SSL_get_verify_mode(sides[i]), times_ignore);
+    }
+    SSL_set_connect_state(client);
+    SSL_set_accept_state(server);
+    for (int step = 0; step < TRIAL_STEPS_MAX; step++) {
+        SSL *side = sides[step % 2];
+        const int state = SSL_get_error(side, SSL_do_handshake(side));
+        if (state == SSL_ERROR_SSL || (state == SSL_ERROR_NONE && side == server)) {
+            return state == SSL_ERROR_NONE;
+        }
+    }
+    return false;
+}
+
+const char *tls_context_trial(struct tls_context *context)
+{
+    assert(!context->server && context->verify_peer);
+    ERR_clear_error();
+    SSL *client = tls_context_ssl(context);
+    SSL *server = tls_context_ssl(context);
+    const char *reason = trial_run(client, server) ? NULL : tls_error_text(ERR_peek_error());
+    /* Both sides allow the same versions, but a server skips one for which it cannot sign. */
+    if (reason != NULL && ERR_GET_REASON(ERR_peek_error()) == SSL_R_UNSUPPORTED_PROTOCOL) {
+        reason = "no allowed signature algorithm suits the key";
+    }
+    SSL_free(client);
+    SSL_free(server);
+    ERR_clear_error();
+    return reason;
 }
 
 static int64_t seconds_of(const ASN1_TIME *time)
@@ -339,7 +408,7 @@ struct tls_ends tls_context_ends(const struct tls_context *context)
     ends.own_begin_s = seconds_of(X509_get0_notBefore(own));
     ends.chain = fingerprint_of(own);
     /* OpenSSL builds the chain before it checks times, so an expired one is complete too. */
-    X509_STORE_CTX *store = own_verify(context, X509_PURPOSE_SSL_SERVER);
+    X509_STORE_CTX *store = own_verify(context, X509_PURPOSE_SSL_SERVER, true);
     STACK_OF(X509) *chain = store != NULL ? X509_STORE_CTX_get0_chain(store) : NULL;
     STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context->ssl));
     for (int i = 1; i < sk_X509_num(chain); i++) {

@@ -4,11 +4,16 @@
 
 #include "base/check.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509_vfy.h>
+
+enum { FILE_HEAD_BYTES = 16384 }; /* enough for a key that follows a chain of certificates */
 
 struct reason_text {
     long reason;
@@ -58,6 +63,7 @@ static const char *ssl_text(long reason)
         {SSL_R_HTTPS_PROXY_REQUEST, "received plain HTTP on a TLS port"},
         {SSL_R_PACKET_LENGTH_TOO_LONG, "the other side does not speak TLS"},
         {SSL_R_UNSUPPORTED_PROTOCOL, "the other side's TLS version is too old"},
+        {SSL_R_NO_PROTOCOLS_AVAILABLE, "MaxProtocol or Protocol disables this TLS version"},
         {SSL_R_NO_SHARED_CIPHER, "the two sides have no cipher in common"},
         {SSL_R_DECRYPTION_FAILED_OR_BAD_RECORD_MAC, "a TLS record was corrupted in transit"},
         {SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, "the other side rejected our TLS version"},
@@ -88,4 +94,51 @@ const char *tls_error_text(unsigned long error)
         text = ERR_reason_error_string(error);
     }
     return text != NULL ? text : "unknown OpenSSL error";
+}
+
+/* OpenSSL gives one reason for most of these. NULL if its own reason says more. */
+static const char *content_error(const char *head, size_t size, bool is_key)
+{
+    enum { DER_SEQUENCE = 0x30, PKCS12_VERSION_END = 8 };
+    if (strspn(head, " \t\r\n") == size) {
+        return "the file is empty: copy it again";
+    }
+    if (head[0] == DER_SEQUENCE && memmem(head, PKCS12_VERSION_END, "\2\1\3", 3) != NULL) {
+        return is_key ? "the file is in PKCS#12, not PEM: extract the key with "
+                        "`openssl pkcs12 -nocerts -noenc -in FILE -out NEW`"
+                      : "the file is in PKCS#12, not PEM: extract the certificates with "
+                        "`openssl pkcs12 -nokeys -in FILE -out NEW`";
+    }
+    if (head[0] == DER_SEQUENCE) {
+        return is_key ? "the file is in DER, not PEM: convert it with "
+                        "`openssl pkey -inform DER -in FILE -out NEW`"
+                      : "the file is in DER, not PEM: convert it with "
+                        "`openssl x509 -inform DER -in FILE -out NEW`";
+    }
+    if (is_key && strstr(head, "ENCRYPTED") != NULL) {
+        return "the key has a passphrase, which payledger cannot ask for: remove it with "
+               "`openssl pkey -in FILE -out NEW`";
+    }
+    if (is_key) {
+        return "the file has no complete private key in PEM: check the path, and copy it again";
+    }
+    return strstr(head, "CERTIFICATE-----") == NULL || ERR_GET_LIB(ERR_peek_error()) == ERR_LIB_PEM
+               ? "a certificate in PEM is missing or incomplete: check the path, and copy it again"
+               : NULL;
+}
+
+const char *tls_file_error(const char *path, bool is_key)
+{
+    char head[FILE_HEAD_BYTES] = "";
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0) {
+        return strerror(errno);
+    }
+    const ssize_t size = pread(fd, head, sizeof(head) - 1, 0); /* a pipe cannot be read again */
+    const char *text = size >= 0         ? content_error(head, (size_t)size, is_key)
+                       : errno != ESPIPE ? strerror(errno)
+                                         : NULL;
+    (void)close(fd);
+    OPENSSL_cleanse(head, sizeof(head));
+    return text != NULL ? text : tls_error_text(ERR_peek_error());
 }

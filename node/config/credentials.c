@@ -43,6 +43,33 @@ static bool is_revoked(const struct config *config, const struct digest *key, ui
     return revoked_has(&revoked, key);
 }
 
+/* Completes `ends`. Fails only for a fault that the certificates of `in_use` do not have too. */
+static bool chain_check(const struct config *config, struct tls_context *context,
+                        const struct tls_ends *in_use, struct tls_ends *ends,
+                        char error[CREDENTIALS_ERROR_BYTES])
+{
+    bool is_about_ca = false;
+    ends->has_peers = config->nodes_count > 1;
+    const bool is_new = in_use != NULL && in_use->chain != ends->chain;
+    const bool is_known = in_use != NULL && !is_new && (in_use->has_peers || !ends->has_peers);
+    const char *objection = tls_context_objection(context, ends->has_peers, is_new, &is_about_ca);
+    ends->is_rejected = objection != NULL;
+    if (objection != NULL && !(is_known && in_use->is_rejected)) {
+        (void)snprintf(error, CREDENTIALS_ERROR_BYTES, "%s: fails verification against %s: %s%s",
+                       config->tls_cert, config->tls_ca, objection,
+                       is_about_ca ? " (that of a CA: see " TLS_CA_REMEDY ")" : "");
+        return false;
+    }
+    const char *obstacle = ends->has_peers && !is_known ? tls_context_trial(context) : NULL;
+    if (obstacle != NULL) {
+        (void)snprintf(error, CREDENTIALS_ERROR_BYTES,
+                       "peers need TLS 1.3, but a trial handshake with %s fails: %s. Check the "
+                       "system's openssl.cnf (or OPENSSL_CONF) and the key's type",
+                       config->tls_cert, obstacle);
+    }
+    return obstacle == NULL;
+}
+
 bool credentials_read(const struct config *config, const struct tls_ends *in_use,
                       struct credentials *found, char error[CREDENTIALS_ERROR_BYTES])
 {
@@ -60,16 +87,14 @@ bool credentials_read(const struct config *config, const struct tls_ends *in_use
     struct credentials read = {.ends = tls_context_ends(context),
                                .cas = tls_context_trust(context)};
     const struct digest key = tls_context_key(context);
-    const bool is_new = in_use != NULL && in_use->chain != read.ends.chain;
-    bool is_about_ca = false;
-    const char *objection = is_new ? tls_context_objection(context, &is_about_ca) : NULL;
     read.names_host = tls_context_names(context, config_self(config)->client_host);
+    const bool is_usable = chain_check(config, context, in_use, &read.ends, error);
     tls_context_close(context);
-    if (objection != NULL) {
-        (void)snprintf(error, CREDENTIALS_ERROR_BYTES, "%s: fails verification against %s: %s%s",
-                       config->tls_cert, config->tls_ca, objection,
-                       is_about_ca ? " (that of a CA: see " TLS_CA_REMEDY ")" : "");
+    if (!is_usable && in_use != NULL) {
         return false;
+    }
+    if (!is_usable) { /* a sole voter pays even so, and a reload can bring other files */
+        log_warn(PART, "%s", error);
     }
     if (is_revoked(config, &key, &read.revoked, error)) {
         return false;

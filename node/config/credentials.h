@@ -13,8 +13,9 @@
  * *ends: until when they are good.
  *
  * The certificates must also pass verification now, unless they are those of `in_use`: a node whose
- * certificate has expired must still take a new CA, a revocation or a setting. A zeroed `in_use`
- * exempts nothing. A start passes NULL and verifies nothing, because its clock may be wrong.
+ * certificate has expired must still take a new CA, a revocation or a setting. Even those must not
+ * lose their trusted root, and must suit a node's first peer. A zeroed `in_use` exempts nothing.
+ * A start passes NULL. It only warns, and ignores times, because its clock may be wrong.
  */
 bool MUST_CHECK credentials_check(const struct config *config, const struct tls_ends *in_use,
                                   struct tls_ends *ends);
@@ -28,7 +29,7 @@ struct credentials {
     uint64_t cas, revoked;
 };
 
-/* The same check, but it logs nothing: after a failure `error` says why. Any thread. */
+/* The same check, but after a failure `error` says why. Silent with `in_use`. Any thread. */
 bool credentials_read(const struct config *config, const struct tls_ends *in_use,
                       struct credentials *found, char error[CREDENTIALS_ERROR_BYTES]);
 

@@ -565,9 +565,9 @@ static void test_errors_of_files_name_the_file(void **state)
         (struct tls_options){.cert_path = "/nowhere/a.pem", .key_path = key, .server = true},
         "certificate /nowhere/a.pem: No such file");
     expect_context_error((struct tls_options){.cert_path = cert, .key_path = other, .server = true},
-                         "key values mismatch");
+                         "node99999.key: the key does not match the certificate");
     expect_context_error((struct tls_options){.cert_path = key, .key_path = key, .server = true},
-                         "node1.key: no start line");
+                         "node1.key: a certificate in PEM is missing");
     expect_context_error((struct tls_options){.server = true}, "needs a certificate");
     expect_context_error((struct tls_options){.verify_peer = true}, "a CA certificate is required");
 }
