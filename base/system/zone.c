@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "base/text/date_text.h"
 
+#include <endian.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +12,7 @@
 
 #define SECOND_NS INT64_C(1000000000)
 
-enum { DATE_BYTES = 10, MINUTE_BYTES = 16, TYPED_BYTES = 48, DAY_S = 86400 };
+enum { DATE_BYTES = 10, MINUTE_BYTES = 16, TYPED_BYTES = 48, DAY_S = 86400, RULE_BYTES_MAX = 256 };
 
 bool time_read(struct text text, int64_t *time_ns)
 {
@@ -36,17 +37,45 @@ bool time_read(struct text text, int64_t *time_ns)
     return time_parse(text_of(full), time_ns);
 }
 
-/* The C library takes an unknown zone for UTC, so the zone's file is checked here. */
-static bool zone_exists(const char *path)
+/* Skips a header of RFC 8536 and its data. Returns the version's byte, or EOF if it ends early. */
+static int block_skip(FILE *file, long time_bytes)
 {
-    char signature[4] = "";
+    enum { VERSION_AT = 4, COUNTS_AT = 20, HEADER_BYTES = 44 };
+    const long item_bytes[] = {1, 1, time_bytes + 4, time_bytes + 1, 6, 1};
+    uint8_t header[HEADER_BYTES];
+    if (fread(header, sizeof(header), 1, file) != 1 || memcmp(header, "TZif", VERSION_AT) != 0) {
+        return EOF;
+    }
+    long size = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(item_bytes); i++) {
+        size += item_bytes[i] * be32toh(get_u32(header + COUNTS_AT + 4 * i));
+    }
+    return size > 0 && fseek(file, size - 1, SEEK_CUR) == 0 && getc(file) != EOF
+               ? header[VERSION_AT]
+               : EOF;
+}
+
+/* After version 1, a second block follows, and a line with the rule for later years. */
+static bool file_is_whole(FILE *file)
+{
+    char rule[RULE_BYTES_MAX];
+    const int version = block_skip(file, sizeof(int32_t));
+    return version == 0 ||
+           (version != EOF && block_skip(file, sizeof(int64_t)) != EOF && getc(file) == '\n' &&
+            fgets(rule, sizeof(rule), file) != NULL && strchr(rule, '\n') != NULL);
+}
+
+/* The C library takes an unknown or truncated zone for UTC, so the zone's file is checked here. */
+static bool zone_exists(const char *path, bool *is_corrupt)
+{
     FILE *file = fopen(path, "re");
     if (file == NULL) {
         return false;
     }
-    const size_t size = fread(signature, 1, sizeof(signature), file);
+    const bool is_whole = file_is_whole(file);
+    *is_corrupt = !is_whole && ferror(file) == 0; /* reading a directory fails */
     (void)fclose(file);
-    return text_equal((struct text){signature, size}, TEXT("TZif"));
+    return is_whole;
 }
 
 bool zone_open(struct zone *zone, const char *name)
@@ -62,7 +91,7 @@ bool zone_open(struct zone *zone, const char *name)
     const char *directory = getenv("TZDIR");
     (void)snprintf(text, sizeof(text), ":%s/%s",
                    directory != NULL ? directory : "/usr/share/zoneinfo", name);
-    zone->named = zone_exists(text + 1) && setenv("TZ", text, 1) == 0;
+    zone->named = zone_exists(text + 1, &zone->is_corrupt) && setenv("TZ", text, 1) == 0;
     tzset();
     return zone->named;
 }

@@ -12,7 +12,8 @@
 #define ZONE_FORMS                                                                                 \
     "Use a name from the tzdata package, such as Europe/Berlin, or an offset such as +01:00. "     \
     "Old names such as US/Eastern may need the package tzdata-legacy"
-#define TIME_RANGE "in the years 1970 to 2261"
+#define ZONE_CORRUPT "the time zone's file is truncated or corrupt. Reinstall the tzdata package"
+#define TIME_RANGE   "in the years 1970 to 2261"
 
 /*
  * RFC 3339, and what else has one meaning: a space for the T, no seconds, and an offset written as
@@ -26,6 +27,7 @@ enum { QUARTER_HOUR_S = 900 }; /* the offsets of all present zones are multiples
 struct zone {
     bool named;       /* the process's zone, which zone_open has set */
     int64_t offset_s; /* otherwise this fixed offset, east of UTC */
+    bool is_corrupt;  /* zone_open has failed although the zone has a file */
 };
 
 /* "Europe/Berlin" from the system's zone database, "UTC" or "+01:00". False if it is unknown. */

@@ -85,22 +85,24 @@ static enum client_exit span_write(struct console *console, bool is_future)
 }
 
 /* Every client must understand the name, and reports need days that start on a quarter hour. */
-static bool zone_is_portable(const char *name)
+static bool zone_is_portable(const char *name, struct zone *zone)
 {
-    struct zone zone;
-    if (!zone_name_valid(text_of(name)) || strstr(name, "//") != NULL || !zone_open(&zone, name)) {
+    if (!zone_name_valid(text_of(name)) || strstr(name, "//") != NULL || !zone_open(zone, name)) {
         return false;
     }
-    return zone.named || strcmp(name, "UTC") == 0 ||
-           (strlen(name) == strlen("+01:00") && zone.offset_s % QUARTER_HOUR_S == 0);
+    return zone->named || strcmp(name, "UTC") == 0 ||
+           (strlen(name) == strlen("+01:00") && zone->offset_s % QUARTER_HOUR_S == 0);
 }
 
 static enum client_exit zone_write(struct console *console)
 {
     const char *name = console->args.words[0];
     const bool is_off = strcmp(name, "off") == 0;
-    if (!is_off && !zone_is_portable(name)) {
-        return console_usage(console, "%.80s: unknown time zone. " ZONE_FORMS, name);
+    struct zone zone = {0};
+    if (!is_off && !zone_is_portable(name, &zone)) {
+        return zone.is_corrupt
+                   ? console_fail(console, "%.80s: " ZONE_CORRUPT, name)
+                   : console_usage(console, "%.80s: unknown time zone. " ZONE_FORMS, name);
     }
     console_param(console, "zone", text_of(is_off ? "" : name));
     return CLIENT_DONE;

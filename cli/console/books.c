@@ -63,6 +63,9 @@ enum client_exit books_zone(struct console *console, struct zone *zone)
     if (zone_open(zone, name)) {
         return CLIENT_DONE;
     }
+    if (zone->is_corrupt) {
+        return console_fail(console, "%.80s: " ZONE_CORRUPT, name);
+    }
     return args_has(&console->args, "--tz")
                ? console_usage(console, "--tz %.60s: unknown time zone. " ZONE_FORMS, name)
                : console_fail(console,

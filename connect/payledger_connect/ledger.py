@@ -12,7 +12,7 @@ from payledger.types import EventListResult, LegResult
 
 from .bank_values import read_date
 from .text import FAILED, Failure, log, quoted
-from .zones import UTC, local, midnight, parse_zone
+from .zones import UTC, CorruptZone, local, midnight, parse_zone
 
 PAGE_EVENTS = 1000
 COMPARED_ACCOUNTS_MAX = 50_000  # so that the comparison adds little to a large export
@@ -41,6 +41,8 @@ def zone_in_use(client: Client, given: tzinfo | None) -> tzinfo | None:
         return given
     try:
         zone = parse_zone(name) if name else given
+    except CorruptZone:
+        raise
     except Failure:
         raise Failure(f"this machine does not know the ledger's time zone {name}. Install or "
                       "update the package tzdata (tzdata-legacy for old names such as "

@@ -1,14 +1,42 @@
 """Converts between ledger time, which is UTC, and the days and times of the zone in --tz."""
 from __future__ import annotations
 
+import io
 import re
 from datetime import date, datetime, time, timedelta, timezone, tzinfo
-from zoneinfo import ZoneInfo
+from pathlib import Path
+from zoneinfo import TZPATH, ZoneInfo
 
 from .text import Failure, quoted
 
 YEAR_MIN, YEAR_MAX = 1970, 2261  # the protocol's range of times
 UTC = timezone.utc
+
+
+class CorruptZone(Failure):
+    pass
+
+
+class WholeReads(io.BytesIO):
+    """Fails at the end of the data, where ZoneInfo may otherwise keep reading for ever."""
+
+    def read(self, size: int | None = -1) -> bytes:
+        data = super().read(size)
+        if len(data) < (size or 0):
+            raise EOFError
+        return data
+
+
+def named_zone(name: str) -> ZoneInfo:
+    is_plain = re.fullmatch(r"[\w+-]+(/[\w+-]+)*", name)
+    for path in (Path(directory, name) for directory in TZPATH if is_plain):
+        if path.is_file():
+            try:
+                return ZoneInfo.from_file(WholeReads(path.read_bytes()), name)
+            except (AssertionError, EOFError, ValueError):
+                raise CorruptZone(f"{name}: the time zone's file is truncated or corrupt. "
+                                  "Reinstall the tzdata package") from None
+    return ZoneInfo(name)
 
 
 def parse_zone(text: str) -> tzinfo:
@@ -17,7 +45,7 @@ def parse_zone(text: str) -> tzinfo:
     if found := re.fullmatch("([-+])([01][0-9]|2[0-3]):?([0-5][0-9])", text):
         return timezone(int(found[1] + "1") * timedelta(hours=int(found[2]), minutes=int(found[3])))
     try:
-        return ZoneInfo(text)
+        return named_zone(text)
     except (LookupError, OSError, ValueError):
         raise Failure(f"--tz {quoted(text)}: give an offset like +01:00, or a zone like "
                       "Europe/Berlin. Named zones need the package tzdata, and old names such as "

@@ -6,9 +6,11 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 from collections import Counter
 from decimal import Decimal
 from pathlib import Path
+from unittest import mock
 from xml.etree import ElementTree
 
 from cluster import free_ports
@@ -61,6 +63,17 @@ class LedgerZone(Case):
     def setUpClass(cls):
         cls.share_ledger()
         open_books(cls.client)
+
+    def test_a_truncated_zone_file_is_an_error(self):
+        whole = Path("/usr/share/zoneinfo/Asia/Tokyo").read_bytes()
+        self.client.period.set(zone="Cut")
+        self.addCleanup(self.client.period.set, zone="")
+        with tempfile.TemporaryDirectory() as folder, \
+                mock.patch("payledger_connect.zones.TZPATH", [folder]):
+            for size in (0, 4, 30, 100, -30, -7, -1):
+                Path(folder, "Cut").write_bytes(whole[:size])
+                self.rejected("truncated", "export", "csv")
+                self.rejected("truncated", "export", "csv", "--tz", "Cut")
 
     def test_dates_are_in_the_zone_of_the_ledger(self):
         def december(*more):

@@ -2,6 +2,10 @@
 
 #include "tests/support/check.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
 static int64_t utc(const char *text)
 {
     int64_t time_ns = 0;
@@ -76,12 +80,41 @@ static void a_date_is_recognized_in_another_zone(void **state)
     assert_false(same_reading("UTC", "2025-12-01", "2025-12-01T00:01:00Z"));
 }
 
+static void a_file_that_is_cut_anywhere_is_corrupt(void **state)
+{
+    (void)state;
+    char bytes[8192];
+    char path[4096];
+    struct zone zone;
+    assert_false(zone_open(&zone, "America") || zone.is_corrupt);
+    FILE *file = fopen("/usr/share/zoneinfo/America/New_York", "re");
+    assert_non_null(file);
+    size_t size = fread(bytes, 1, sizeof(bytes), file);
+    assert_int_equal(fclose(file), 0);
+    char *dir = test_dir_make();
+    (void)snprintf(path, sizeof(path), "%s/Cut", dir);
+    file = fopen(path, "we");
+    assert_non_null(file);
+    assert_int_equal(fwrite(bytes, 1, size, file), size);
+    assert_int_equal(fclose(file), 0);
+    assert_int_equal(setenv("TZDIR", dir, 1), 0);
+    check("Cut", "2100-07-01T00:00:00Z", "2100-07-01T04:00:00Z", true);
+    while (size-- > 0) {
+        assert_int_equal(truncate(path, (off_t)size), 0);
+        assert_false(zone_open(&zone, "Cut"));
+        assert_true(zone.is_corrupt);
+    }
+    assert_int_equal(unsetenv("TZDIR"), 0);
+    test_dir_remove(dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_typed_times),
         cmocka_unit_test(test_zones),
         cmocka_unit_test(a_date_is_recognized_in_another_zone),
+        cmocka_unit_test(a_file_that_is_cut_anywhere_is_corrupt),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
