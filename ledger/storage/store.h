@@ -46,6 +46,12 @@ void store_close(struct store *store);
 uint32_t ledger_store_format(void);
 uint32_t store_format(const struct store *store);
 
+/* Whether LMDB can fail to split a page (ITS#9806) of the store at `path`, or of a new one. */
+bool ledger_lmdb_is_outdated(const char *path);
+#define LEDGER_LMDB_REMEDY                                                                         \
+    "with pages above 4 KiB, this LMDB can fail on a sound ledger (MDB_PAGE_FULL): upgrade LMDB "  \
+    "to 0.9.30 or later"
+
 /* The first damage that any read of this store met, as a sentence that names table and key; "" for
  * none. Any thread; valid as long as the store. */
 const char *store_damage(struct store *store);

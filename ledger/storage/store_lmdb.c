@@ -52,17 +52,37 @@ static enum status meta_read(int fd, uint8_t meta[META_BYTES])
     return get_u32(meta + PAGE_BYTES_AT) == page_bytes ? STATUS_OK : STATUS_CORRUPT;
 }
 
-bool store_header_is_corrupt(const struct store_options *options)
+static enum status header_read(const char *directory, uint8_t meta[META_BYTES])
 {
     char path[PATH_MAX];
-    const int size = snprintf(path, sizeof(path), "%s/data.mdb", options->path);
+    const int size = snprintf(path, sizeof(path), "%s/data.mdb", directory);
     const int fd = size > 0 && size < PATH_MAX ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     if (fd < 0) {
-        return false;
+        return STATUS_IO;
     }
-    uint8_t meta[META_BYTES];
     const enum status status = meta_read(fd, meta);
     (void)close(fd);
+    return status;
+}
+
+bool ledger_lmdb_is_outdated(const char *path)
+{
+    int major = 0;
+    int minor = 0;
+    int patch = 0;
+    uint8_t meta[META_BYTES];
+    (void)mdb_version(&major, &minor, &patch);
+    /* A file keeps the page size of the machine that created it. */
+    return MDB_VERINT(major, minor, patch) < MDB_VERINT(0, 9, 30) &&
+           (sysconf(_SC_PAGESIZE) > PAGE_BYTES_MIN ||
+            (header_read(path, meta) == STATUS_OK &&
+             get_u32(meta + PAGE_BYTES_AT) > PAGE_BYTES_MIN));
+}
+
+bool store_header_is_corrupt(const struct store_options *options)
+{
+    uint8_t meta[META_BYTES];
+    const enum status status = header_read(options->path, meta);
     if (status != STATUS_OK) {
         return status == STATUS_CORRUPT;
     }

@@ -106,6 +106,11 @@ void store_damage_forget(struct store *store)
 
 enum status store_failed(struct store *store, enum table table, const MDB_val *key, int error)
 {
+    const char *path = NULL;
+    if (error == MDB_PAGE_FULL && mdb_env_get_path(store->env, &path) == MDB_SUCCESS &&
+        ledger_lmdb_is_outdated(path)) {
+        return store_damaged(store, table, key, LEDGER_LMDB_REMEDY);
+    }
     const enum status status = store_status(error);
     return status == STATUS_CORRUPT ? store_damaged(store, table, key, mdb_strerror(error))
                                     : status;

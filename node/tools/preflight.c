@@ -147,3 +147,13 @@ bool preflight_file_system(const struct config *config, const char *verb)
     }
     return result != FILE_SYSTEM_LACKING;
 }
+
+void preflight_lmdb(const struct config *config, const char *verb)
+{
+    char path[PATH_BYTES_MAX + sizeof("/ledger")];
+    (void)snprintf(path, sizeof(path), "%s/ledger", config->data);
+    if ((strcmp(verb, "start") == 0 || strcmp(verb, "test") == 0) &&
+        ledger_lmdb_is_outdated(path)) {
+        log_warn("ledger", LEDGER_LMDB_REMEDY " (docs/operations/install.md#supported-systems)");
+    }
+}
