@@ -14,7 +14,7 @@ class Script:
     def __init__(self, run, path):
         self.run = run
         self.dir = path
-        self.ports = {"--client-port": free_ports(3)[0], "--peer-port": free_ports(3)[0]}
+        self.ports = {"--client-port": free_ports(5)[0], "--peer-port": free_ports(5)[0]}
 
     async def __call__(self, verb, *arguments, ports=None, status=0):
         words = [str(word) for option in (ports or {}).items() for word in option]

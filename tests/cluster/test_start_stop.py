@@ -456,6 +456,35 @@ async def a_first_start_that_fails_leaves_no_options_behind(run):
         await script("down")
 
 
+@case(120)
+async def the_script_takes_no_other_cluster_for_its_own(run):
+    tree = run.cluster()
+    ports = Script(run, tree.dir).ports
+    for number, node in tree.nodes.items():
+        node.client_port, node.peer_port = (port + number - 1 for port in ports.values())
+    tree.write_config()
+    os.mkdir(f"{tree.dir}/scripts")
+    program = shutil.copy(f"{TREE}/scripts/cluster", f"{tree.dir}/scripts")
+
+    def script(*words):
+        return tree.program(program, *map(str, words), "--build", run.build, timeout_s=60)
+    try:
+        check_status(script("up", "--nodes", 5, *sum(ports.items(), ())), 0)
+        for verb, status in (("down", 0), ("up", 1), ("status", 1)):
+            check_status(script(verb), status, "scripts/cluster down --nodes 5")
+        # This key skips the early check, like a cluster that starts at the same moment.
+        tree.node_lines[1] = f'client_listen = "127.0.0.1:{tree.nodes[1].client_port}"'
+        tree.write_config()
+        check_status(script("up"), 1, "is not running")
+        script("down")
+        assert "stopped 5 nodes" in script("down", "--nodes", 5).stdout
+        assert "Demo: two payments" in script("up").stdout
+    finally:
+        script("down", "--nodes", 5)
+        last = script("down")
+    assert not last.stderr, last
+
+
 @case()
 async def a_supervisor_knows_which_ends_are_final(run):
     """75 asks for another start, 69 is an end."""
