@@ -1,5 +1,6 @@
 """The injectors in C: compiled at first use, and again when their source changes."""
 
+import functools
 import hashlib
 import os
 import subprocess
@@ -16,7 +17,14 @@ def program(name):
 
 def preload(name):
     """Path of a compiled shared object for LD_PRELOAD."""
-    return _build(name, ["-shared", "-fPIC"])
+    path = _build(name, ["-shared", "-fPIC"])
+    return _alias(path) if " " in path or ":" in path else path
+
+
+@functools.cache
+def _alias(path: str) -> str:
+    """The loader splits LD_PRELOAD at spaces and colons. This name lasts as long as the process."""
+    return f"/proc/{os.getpid()}/fd/{os.open(path, os.O_RDONLY)}"
 
 
 def _build(name, more):

@@ -15,6 +15,7 @@ from unittest import mock
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
+from jepsen import paths, tools  # noqa: E402
 from jepsen.walk import batch, checks, disk, ending, files, plan, runbooks  # noqa: E402
 from jepsen.walk.checks import Ack, Failure, Fault  # noqa: E402
 from jepsen.walk.world import World  # noqa: E402
@@ -33,6 +34,16 @@ def verdict(events, ack=ACK, fault=None, confirmed=False, forced=()):
         return checks.safety(events, [ack], [fault] if fault else [], LEADERS, confirmed, forced)
     except Failure as failure:
         return failure.kind
+
+
+class Preloads(unittest.TestCase):
+    def test_a_library_loads_from_any_path(self):
+        for name in ("a b", "a:b"):
+            with tempfile.TemporaryDirectory(name) as folder, \
+                    mock.patch.object(paths, "TOOLS_BUILT", folder):
+                maps = subprocess.check_output(["/bin/cat", "/proc/self/maps"], text=True,
+                                               env={"LD_PRELOAD": tools.preload("noflush")})
+                self.assertIn(f"{name}/noflush", maps)
 
 
 class Removal(unittest.IsolatedAsyncioTestCase):
