@@ -5,7 +5,9 @@ compile or link something small. tests/cluster/tiers.txt places the cluster test
 """
 import functools
 import json
+import re
 import subprocess
+import sys
 from itertools import pairwise
 from typing import Any
 
@@ -30,7 +32,13 @@ def entries(path: str) -> list[str]:
 
 @functools.cache
 def cluster_tests() -> list[dict[str, Any]]:
-    return list(json.loads(subprocess.check_output([TOP / "tests/cluster/run", "--describe"])))
+    done = subprocess.run([TOP / "tests/cluster/run", "--describe"], capture_output=True, text=True)
+    if missing := re.search(r"^ModuleNotFoundError: (.*)", done.stderr, re.MULTILINE):
+        sys.exit(f"test: cannot list the cluster tests ({missing[1]}): "
+                 "run scripts/install-deps --quick-test")
+    sys.stderr.write(done.stderr)
+    done.check_returncode()
+    return list(json.loads(done.stdout))
 
 
 def mutants() -> list[dict[str, Any]]:

@@ -16,7 +16,7 @@ import budget
 import builds
 import plan
 import release_plan
-from piece import Piece, Tree, is_input, pieces_of
+from piece import TOP, Piece, Tree, is_input, pieces_of
 from release import Release
 from results import Results, Unreadable
 from runner import Runner
@@ -185,3 +185,18 @@ class Plans(unittest.TestCase):
             self.assertRegex("".join(budget.check(path)), "scripts/test --ci is over")
         with mock.patch.object(plan, "ci", return_value=[[[Piece("new", "true")]]]):
             self.assertEqual(budget.check(path), ["new has no recorded duration"])
+
+
+class MissingTools(unittest.TestCase):
+    def test_scripts_name_the_remedy_without_a_traceback(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        Path(folder, "sitecustomize.py").write_text("import sys\nsys.modules['websockets'] = None")
+        for command, variable, remedy in (
+                ("scripts/lint", "PATH", "install-deps"), ("scripts/lint", "GIT_DIR", "a clone"),
+                ("scripts/test --release --status", "PYTHONPATH", "install-deps")):
+            with self.subTest(variable):
+                done = subprocess.run(command.split(), cwd=TOP, capture_output=True, text=True,
+                                      env={**os.environ, variable: folder})
+                self.assertEqual(done.returncode, 1)
+                self.assertIn(remedy, done.stderr)
+                self.assertNotIn("Traceback", done.stderr)
