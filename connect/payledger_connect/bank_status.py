@@ -35,6 +35,7 @@ REJECTED = words(
 # These can also be the type of a booked row, so they count only where most rows are called booked.
 UNDONE = words("returned,reversed,bounced,recalled,unpaid,storniert")
 YES, NO = words("true,yes,y,1,ja,oui"), words("false,no,n,0,nein,non")
+TRACE_STATUS = "trace id status"  # of a payout's tracking number, even if it says "pending"
 CELL_LENGTH_MAX = 40  # of a known status, and of one in a message
 _FILLER = re.compile(r"^(?:payment|payout|transaction|transfer|umsatz|zahlung) | ?successfully ?")
 _STATUS = re.compile(r"status|\b(?:sts|stat|statut|etat|situacao|situacion|esito|zustand|stav|stan|"
@@ -60,7 +61,8 @@ class Statuses:
         self.columns = columns
         selected = {at for at, equal, _ in columns.filters if equal}
         self.names = {at: spaced(columns.name(at)).removeprefix("is ")
-                      for at in columns.others if at not in selected}
+                      for at in columns.others if at not in selected
+                      and not spaced(columns.name(at)).endswith(TRACE_STATUS)}
         self.possible = {at for at, name in self.names.items() if not _OTHER_SUBJECT.search(name)}
         self.named = {at for at in self.possible if _STATUS.search(self.names[at])}
         has_address = any(_ADDRESS.search(spaced(name)) for name in columns.names)
@@ -74,6 +76,12 @@ class Statuses:
 
     def question(self, at: int, cell: str) -> str:
         name, value = self.columns.name(at), cell[:CELL_LENGTH_MAX]
+        if status_word(cell) not in NOT_BOOKED | REJECTED | UNDONE:
+            return (f"it may not be booked: its status {quoted(cell)} is unknown. If that means "
+                    f"booked, read such rows with --where '{name}={value}', and repeat the option "
+                    "for every other booked status, because the remaining rows are skipped. If it "
+                    f"means not booked, skip such rows with --where '{name}!={value}'. To read all "
+                    f"rows, pass --ignore '{name}'")
         return (f"it may not be booked: its status is {quoted(cell)}. Skip such rows with --where "
                 f"'{name}!={value}'. To read them, give each booked status with --where "
                 f"'{name}=VALUE', or pass --ignore '{name}'")

@@ -54,6 +54,21 @@ class Basic(BankCase):
                 self.assertEqual(self.status(PAYOUTS, lines, "--where", f"{name}={usual}",
                                              "--where", f"{name}={odd}"), 0)
 
+    def test_an_unknown_status_gets_both_readings(self):
+        lines = payouts("Status", "Sent", "Sent", "Sent")
+        self.assertEqual(self.status(PAYOUTS, lines), 2)
+        self.assertRegex(self.said, "means booked[^.]*'Status=Sent'.*not booked[^.]*'Status!=Sent'")
+        self.assertEqual(self.status(PAYOUTS, lines, "--where", "Status=Sent"), 0)
+        self.assertEqual(self.status(PAYOUTS, payouts("Status", "Paid", "Paid", "Failed")), 2)
+        self.assertNotIn("Status=Failed", self.said)
+
+    def test_the_status_of_a_trace_id_is_not_the_rows(self):
+        for name, last, status in (("trace_id_status", "paid", 0), ("Trace ID Status", "paid", 0),
+                                   ("trace_id_status", "failed", 2), ("trace_status", "paid", 2)):
+            lines = payouts(f"{name},status", "supported,paid", "pending,paid",
+                            f"unsupported,{last}")
+            self.assertEqual(self.status(PAYOUTS, lines), status, self.said)
+
     def test_a_state_beside_an_address_can_be_a_status(self):
         self.assertEqual(self.status(PAYOUTS, payouts("City,State", "a,Paid", "b,Paid", "c,X1")), 2)
 
