@@ -74,6 +74,9 @@ static int help_find(int argc, char *const *argv)
 static const char *metadata_hint(const struct verb *verb, const char *error)
 {
     const bool unknown = strstr(error, "unknown option") == error && strchr(error, '?') == NULL;
+    if (unknown && (strstr(error, "'--from'") != NULL || strstr(error, "'--to'") != NULL)) {
+        return ""; /* the usage line shows where the accounts go */
+    }
     for (const struct option *option = verb->options; unknown && option->name != NULL; option++) {
         if (strcmp(option->name, "--metadata") == 0) {
             return "; put your own data in --metadata JSON";

@@ -48,7 +48,15 @@ static void fail_unknown(struct fields *fields, const char *name)
 {
     struct nearest nearest = {.given = text_of(name)};
     bool has_metadata = fields->parent.leg >= 0 && !fields->parent.of_conditions;
+    const char *side = strcmp(name, "from") == 0 ? "debit"
+                       : strcmp(name, "to") == 0 ? "credit"
+                                                 : "";
     for (uint32_t i = 0; i < fields->count; i++) {
+        if (strcmp(fields->specs[i].name, side) == 0) {
+            fail_at(fields, name, CODE_UNKNOWN_FIELD,
+                    "unknown field; money moves from the account in `debit` to that in `credit`");
+            return;
+        }
         nearest_offer(&nearest, fields->specs[i].name);
         has_metadata = has_metadata || strcmp(fields->specs[i].name, "metadata") == 0;
     }

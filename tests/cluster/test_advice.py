@@ -35,6 +35,9 @@ async def mistyped_methods_and_fields(run):
         ("unknown_field", "amuont: unknown field; did you mean 'amount'?")
     assert error_of(cluster, "payment.create", {"colour": 1})[1] == \
         "colour: unknown field; put your own data in `metadata`"
+    for params in ({"from": "a"}, {"to": "b"}, {"id": new_id(), "legs": [{"from": "a"}]}):
+        assert error_of(cluster, "payment.create", params)[1].endswith("to that in `credit`")
+    assert "metadata" not in usage_error(cluster, "pay", "--from", "a")
     assert "did you mean 'params'?" in error_of(cluster, "account.get", {}, member="param")[1]
     assert "go in `params`" in error_of(cluster, "account.get", "shop", member="account")[1]
 
