@@ -111,7 +111,6 @@ def network_text(content: Result) -> str:
 
 
 def rival_text(content: Result) -> str:
-    """`published` lists the loads whose own figures are in another table."""
     def beside(load: Load, other: str) -> list[str]:
         rates = ratios(content, load, "rate", other)
         return [*_cells(content, load, other, ("rate",)),
@@ -119,8 +118,7 @@ def rival_text(content: Result) -> str:
                     figures.median(rates), min(rates, default=None), max(rates, default=None))))]
 
     def ours(load: Load, name: str) -> str:
-        is_published = load.name in content.get("published", ())
-        return "above" if is_published else _cells(content, load, OURS, (name,))[0]
+        return _cells(content, load, OURS, (name,))[0]
 
     rival = RIVALS[content["kind"]]
     others = {OTHER: rival}

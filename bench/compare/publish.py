@@ -2,7 +2,7 @@
 
 import os
 
-from . import loads, pairs, payledger, report, scale, single, upgrade, workspace
+from . import pairs, payledger, report, scale, single, upgrade, workspace
 
 PAGE = os.path.join(payledger.ROOT, "docs", "performance.md")
 KINDS = {"loads": pairs.current_text, "network": pairs.network_text,
@@ -21,12 +21,6 @@ def texts(found):
                   for row in found[rival]["rounds"]}
         rounds = [row for row in found["loads"]["rounds"] if row["name"] not in beside]
         found = {**found, "loads": {**found["loads"], "rounds": rounds}}
-    if found.get("postgres") and found.get("tigerbeetle"):
-        ran = {row["name"] for row in found["postgres"]["rounds"]}
-        same = {(load.name, load.workload) for load in loads.BESIDE_POSTGRES if load.name in ran}
-        published = [load.name for load in loads.BESIDE_TIGERBEETLE
-                     if (load.name, load.workload) in same]
-        found = {**found, "tigerbeetle": {**found["tigerbeetle"], "published": published}}
     return {kind: text(found[kind]) for kind, text in KINDS.items() if found.get(kind)}
 
 

@@ -58,7 +58,7 @@ class Pairs(unittest.TestCase):
         beside, _ = measured(["alone"], [888] * 3, [444, 222, 888])
         texts = publish.texts({rival: {**beside, "kind": rival} for rival in pairs.RIVALS})
         page = "".join(texts.values())
-        self.assertEqual((page.count(" 888 |"), page.count(" 2.00 (1.00 to 4.00) |")), (1, 2))
+        self.assertEqual((page.count(" 888 |"), page.count(" 2.00 (1.00 to 4.00) |")), (2, 2))
 
     def test_tigerbeetle_is_published_with_and_without_history(self):
         beside, _ = measured(["full"], [900] * 3, [225] * 3)
