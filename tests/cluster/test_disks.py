@@ -73,6 +73,22 @@ async def a_subvolume_or_an_image_is_not_another_disk(run):
             assert await is_apart(other)
 
 
+@case(60)
+async def an_overlay_is_not_another_disk(run):
+    async with node_on(run, "ext4") as (cluster, disk):
+        for name in "lower", "upper", "work", "merged":
+            (disk / name).mkdir()
+        call("mount", "-t", "overlay", "overlay", disk / "merged", "-o",
+             f"lowerdir={disk}/lower,upperdir={disk}/upper,workdir={disk}/work")
+        try:
+            backup = Backup(cluster)
+            backup.dir = str(disk / "merged/backup")
+            backup.add(1)
+        finally:
+            call("umount", disk / "merged")
+        await shown(cluster, 1, "the notice", lambda now: problems(now, "backup_same_disk"))
+
+
 @case(120)
 async def a_lack_of_room_for_a_repair_is_only_a_notice(run):
     async with node_on(run, "ext4", top="disk_reserve_mb = 8") as (cluster, disk):

@@ -8,12 +8,14 @@
 #include <glob.h>
 #include <libgen.h>
 #include <linux/btrfs.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 enum {
@@ -25,6 +27,7 @@ struct devices {
     uint32_t count;
     dev_t list[DEVICES_MAX];
     char btrfs[UUID_TEXT_BYTES]; /* each subvolume has its own device number, but not its own id */
+    bool has_overlay;
 };
 
 static bool devices_have(const struct devices *devices, dev_t device)
@@ -77,6 +80,10 @@ static void directory_add(struct devices *devices, const char *path)
     if (stat(path, &about) == 0) {
         device_add(devices, about.st_dev);
     }
+    struct statfs system;
+    if (statfs(path, &system) == 0 && system.f_type == OVERLAYFS_SUPER_MAGIC) {
+        devices->has_overlay = true;
+    }
     const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
         return;
@@ -121,7 +128,7 @@ bool disks_are_shared(const char *copy, const char *original)
     struct devices other = {0};
     devices_find(copy, true, &one);
     devices_find(original, false, &other);
-    bool shared = one.btrfs[0] != '\0' && strcmp(one.btrfs, other.btrfs) == 0;
+    bool shared = one.has_overlay || (one.btrfs[0] != '\0' && strcmp(one.btrfs, other.btrfs) == 0);
     for (uint32_t i = 0; i < one.count && !shared; i++) {
         shared = devices_have(&other, one.list[i]);
     }
