@@ -2,6 +2,7 @@
 
 #include "ledger/engine/internal.h"
 #include "ledger/model/record.h"
+#include "ledger/model/rule.h"
 #include "ledger/read/read.h"
 #include "ledger/read/read_wait.h"
 #include "ledger/rules/hold.h"
@@ -76,6 +77,51 @@ enum status ledger_recall_later(struct ledger *ledger, uint64_t seq, struct text
     }
     store_read_end(txn);
     return status;
+}
+
+/* The created row decides, because the sender's role may have changed since. */
+enum status ledger_recall_sender(struct ledger *ledger, uint64_t seq, const struct command *command,
+                                 struct user *user)
+{
+    struct store_txn *txn = NULL;
+    enum status status = store_read_begin(ledger->store, &txn);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    struct user created = {0};
+    struct rule mandate = {0};
+    if (command->kind == COMMAND_USER_CREATE) {
+        uint64_t number = 0;
+        status = store_value(txn, TABLE_USER_IDS, command->user_create.id, &number);
+        if (status == STATUS_OK) {
+            status = store_value(txn, TABLE_USERS, key_of_number(&number), &created);
+        }
+    } else if (command->kind == COMMAND_MANDATE_CREATE) {
+        status = store_value(txn, TABLE_MANDATES, key_of_number(&seq), &mandate);
+    }
+    const bool approves = command->kind == COMMAND_PAYMENT && command->payment.step == STEP_APPROVE;
+    user->number = 0;
+    if (status == STATUS_OK && (created.maker != 0 || mandate.lent || approves)) {
+        status = store_value(txn, TABLE_USERS, key_of_number(&command->sender.user), user);
+    }
+    store_read_end(txn);
+    return store_referred(status);
+}
+
+enum status ledger_recall_account(struct ledger *ledger, struct text id, struct account *account)
+{
+    struct store_txn *txn = NULL;
+    enum status status = store_read_begin(ledger->store, &txn);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    uint64_t number = 0;
+    status = store_account_number(txn, id, &number);
+    if (status == STATUS_OK) {
+        status = store_account(txn, number, account);
+    }
+    store_read_end(txn);
+    return store_referred(status);
 }
 
 enum status ledger_recall_hold(struct ledger *ledger, const struct uuid *id,

@@ -27,6 +27,18 @@ enum status MUST_CHECK ledger_recall_later(struct ledger *ledger, uint64_t seq, 
  */
 void recall_if_seq_drop(struct command *command, uint64_t seq);
 
+/*
+ * The sender of the successful command at `seq`, if its effect depends on that user: the parent of
+ * a delegated user, the grantor that limits a mandate, or an approver. Otherwise *user has the
+ * number 0. STATUS_CORRUPT, STATUS_IO.
+ */
+enum status MUST_CHECK ledger_recall_sender(struct ledger *ledger, uint64_t seq,
+                                            const struct command *command, struct user *user);
+
+/* An existing account, at the end of the ledger. STATUS_CORRUPT, STATUS_IO. */
+enum status MUST_CHECK ledger_recall_account(struct ledger *ledger, struct text id,
+                                             struct account *account);
+
 /* A hold, a capture, or a payment that needed approval, at the end of the ledger. */
 struct hold_recalled {
     uint64_t seq;

@@ -8,29 +8,17 @@ import json
 import re
 import shutil
 import tempfile
-import textwrap
 from pathlib import Path
 
 from harness import TREE, case, require_program
 from machines import Machine
-from manual import page_text
+from runbooks import blocks, section
 from subprocesses import output
 
 NODES = (1, 2, 3)
 CLIENT = """export HOME=/root PAYLEDGER_CA=/etc/payledger/pki/ca.pem
     export PAYLEDGER_NODES=10.0.0.1:2346,10.0.0.2:2346,10.0.0.3:2346
     payledger --timeout 30000"""
-
-
-def section(link):
-    page, anchor = link.split("#")
-    parts = re.split(r"^#+ (.*)\n", page_text(f"docs/operations/{page}"), flags=re.M)
-    return parts[[part.lower().replace(" ", "-") for part in parts].index(anchor) + 1]
-
-
-def blocks(link, node=1):
-    text = re.sub(r"(--node |NODE=)\d", rf"\g<1>{node}", section(link))
-    return [textwrap.dedent(one) for one in re.findall(r"```\w+\n(.*?) *```", text, re.S)]
 
 
 class Site:

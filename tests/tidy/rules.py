@@ -181,6 +181,7 @@ WITHOUT_TEST = {
     "node/datadir/next_ledger.c": "tests/unit/node/datadir/test_convert.c",
     "node/tools/backup/restore.c": "tests/cluster/test_backup.py",
     "node/tools/missing/missing_compare.c": "tests/cluster/test_missing_books.py",
+    "node/tools/missing/missing_notes.c": "tests/cluster/test_missing_notes.py",
     "node/tools/missing/missing_period.c": "tests/cluster/test_missing_books.py",
     "node/tools/missing/missing_pin.c": "tests/cluster/test_missing_books.py",
     "node/tools/backup/restore_later.c": "tests/cluster/test_missing_books.py",

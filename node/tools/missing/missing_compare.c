@@ -3,6 +3,7 @@
  * must have the status, the amounts and the accounting period that it has in the old ledger.
  */
 #include "node/tools/missing/missing_holds.h"
+#include "node/tools/missing/missing_notes.h"
 #include "node/tools/missing/missing_period.h"
 
 #include <stdio.h>
@@ -257,6 +258,10 @@ static void record_compare(void *data, const struct decision *decision,
 {
     struct comparison *comparison = data;
     const struct payment *payment = &command->payment;
+    if ((decision->code == CODE_OK || payment_waited(decision->wait.status)) &&
+        !missing_note_expiries(comparison->missing, &comparison->periods, decision, command)) {
+        comparison->failed = true;
+    }
     if (command->kind != COMMAND_PAYMENT || command_is_expiry(command) ||
         (decision->code != CODE_OK && !code_recorded(decision->code))) {
         return;

@@ -15,6 +15,7 @@ bool periods_read(struct periods *periods, struct missing *missing)
     const struct value *row = value_member(answer, "result");
     const struct value *future = value_member(row, "future_seconds");
     missing->has_level_3 = row != NULL;
+    periods->dates_expiries = value_member(row, "date_expiries") != NULL;
     if (time_parse(missing_text(row, "time"), &periods->now_ns)) {
         (void)time_parse(missing_text(row, "closed_before"), &periods->closed_before_ns);
         (void)value_integer(value_member(row, "changed_seq"), &periods->changed_seq);

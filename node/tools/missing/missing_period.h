@@ -8,6 +8,7 @@
 struct periods {
     int64_t closed_before_ns, future_seconds, changed_seq, now_ns; /* of period.get */
     struct zone zone;
+    bool dates_expiries;
     bool zone_unknown;            /* to this machine */
     uint64_t too_early, too_late; /* lost payments */
 };

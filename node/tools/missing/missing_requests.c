@@ -15,6 +15,7 @@
 #include "ledger/rules/compare.h"
 #include "ledger/rules/hold.h"
 #include "node/tools/missing/missing_holds.h"
+#include "node/tools/missing/missing_notes.h"
 #include "node/tools/missing/missing_obstacles.h"
 #include "node/tools/missing/missing_pin.h"
 #include "node/tools/missing/missing_since.h"
@@ -135,10 +136,9 @@ static void change_tell(struct requests *requests, uint64_t seq, const struct co
     struct command again = *command;
     recall_if_seq_drop(&again, requests->common);
     command_request_write(&writer, &again);
-    (void)fprintf(stderr,
-                  "payledgerd: seq %llu: an update of an existing object is left out. If it still "
-                  "applies, send it after the payments: %.*s\n",
-                  (unsigned long long)seq, (int)requests->request.size, requests->request.data);
+    if (!missing_note_change(requests->missing, seq, command, text_in(&requests->request))) {
+        requests->failed = true;
+    }
 }
 
 /* A payment that was in time then is so now: what a retry says of it does not count (compare.h). */
@@ -397,7 +397,9 @@ static void waited_use(struct requests *requests, const struct decision *decisio
     const unsigned long long seq = decision->seq;
     char id[UUID_TEXT_BYTES];
     uuid_format(&command->payment.id, id);
-    if (decision->wait.status == PAYMENT_APPROVED) {
+    if (decision->code == CODE_OK && !missing_note_approval(requests->missing, seq, command, id)) {
+        requests->failed = true;
+    } else if (decision->wait.status == PAYMENT_APPROVED) {
         approved_use(requests, decision->seq, id, command);
     } else if (payment_turned_down(decision->wait.status)) {
         rejection_print(requests, id);
