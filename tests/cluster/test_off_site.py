@@ -2,8 +2,10 @@
 import fcntl
 import json
 import os
+import re
 import shutil
 import subprocess
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
 from backups import Backup, where
@@ -12,6 +14,13 @@ from cluster import patient, wait_until
 from command_line import pay_tool
 from harness import TREE, Skip, case, require_program
 from health import problems, shown
+from releases import SEVENTH
+from runbooks import blocks
+from subprocesses import output
+
+SCRIPT = "scripts/packaging/payledger-off-site"
+MONTHLY, ERASURE = "maintain-the-repository", "remove-erased-texts"
+RESTORE = "restore-from-the-copy"
 
 
 class Job:
@@ -39,10 +48,13 @@ class Job:
     def configure(self, directory):
         (self.etc / "backup").write_text(f'DIRECTORY=/x\nDIRECTORY="{directory}" \nOFF_SITE=yes')
 
-    def call(self, *arguments, status=0):
+    def call(self, *arguments, status=0, script=f"{TREE}/{SCRIPT}"):
+        return self.bash(script, "--settings", self.etc, "--user", "root", "--wait", "0",
+                         *arguments, status=status)
+
+    def bash(self, *arguments, status=0):
         done = subprocess.run(
-            [f"{TREE}/scripts/packaging/payledger-off-site", "--settings", self.etc, "--user",
-             "root", "--wait", "0", *arguments], text=True, stdout=subprocess.PIPE,
+            ["bash", *arguments], text=True, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, timeout=patient(60), check=False,
             env={"PATH": f"{self.root}/bin:{os.path.abspath(self.run.build)}:{os.environ['PATH']}",
                  "CACHE_DIRECTORY": f"{self.root}/cache", "RESTIC_REPOSITORY": f"{self.root}/no"})
@@ -66,6 +78,40 @@ class Job:
             end = self.backup.add(1)
         self.configure(self.backup.dir)
         return end
+
+    def follow(self, anchor, status=0, host=None):
+        """Runs the page's commands as if pasted into a shell, which goes on after a failure."""
+        commands = blocks(f"off-site.md#{anchor}")[0]
+        for shown_there, here in (
+                ("tar -C /etc -xf /root/off-site-secrets.tar", ""), ("/srv", str(self.root)),
+                ("payledger:", "root:"), ("runuser -u payledger --", ""),
+                ("payments-prod", host or self.cluster.name),
+                ("payledger-off-site", f"{TREE}/{SCRIPT} --settings {self.etc} --user root")):
+            commands = commands.replace(shown_there, here)
+        shutil.rmtree(self.root / "recovered", ignore_errors=True)
+        return self.bash("-c", commands, status=status)
+
+    def dated(self, time, **options):
+        """Runs the job with its clock at a past time. Returns the id of its snapshot."""
+        before, clock = self.ids(), self.root / "bin/date"
+        clock.write_text(f'#!/bin/sh\n[ "$1" != +%s ] || set -- -d "{time}" +%s\n'
+                         'exec /bin/date "$@"\n')
+        clock.chmod(0o755)
+        self.call(**options)
+        clock.unlink()
+        saved, = self.ids() - before
+        return saved
+
+    async def restore(self, seq):
+        """Replaces the cluster, whose next backup goes to the same path."""
+        await self.cluster.terminate(1)
+        shutil.rmtree(self.cluster.data_dir(1))
+        self.backup.restore(self.cluster, "--until-seq", str(seq))
+        shutil.rmtree(self.backup.dir)
+        self.cluster.start()
+
+    def ids(self):
+        return {path.name for path in self.root.glob("vault/snapshots/*")}
 
     def snapshots(self):
         return len(list(self.root.glob("vault/snapshots/*")))
@@ -239,3 +285,136 @@ async def locks_and_a_damaged_repository_are_handled(run):
     (job.root / "vault/data" / lost[:2] / lost).unlink()
     for _ in range(2):
         assert "has lost files" in job.call(status=65)
+
+
+async def upgraded(run, *times):
+    """A job whose repository has snapshots of release 0.6.0, and the end of its backup."""
+    job = Job(run, run.cluster(nodes=1))
+    script = job.root / "released"
+    script.write_text(output("git", "-C", TREE, "show", f"{SEVENTH}:{SCRIPT}"))
+    for time in "2024-01-01 09:00", *times:
+        end = await job.grow()
+        job.dated(time, script=script)
+    return job, end
+
+
+@case(300)
+async def the_monthly_commands_keep_the_last_snapshot_of_each_history(run):
+    job, (seq, _) = await upgraded(run, "2024-01-01 10:00", "2024-01-01 11:00")
+    kept = job.ids()
+    for hour in 12, 13:  # both restores give the same cluster id
+        await job.grow()
+        kept.add(job.dated(f"2024-01-01 {hour}:00"))
+        await job.restore(seq)
+    await job.grow()
+    first = job.dated("2024-01-01 14:00")
+
+    # A rollback of the whole machine takes the job's own files back too.
+    shutil.copytree(job.root / "cache", job.root / "earlier")
+    files = set(Path(job.backup.dir).glob("*.ledger"))
+    await job.cluster.terminate(1)
+    shutil.copytree(job.cluster.data_dir(1), job.root / "disk", ignore=lambda *_: ["identity"])
+    job.cluster.start()
+    await job.grow()
+    kept.add(job.dated("2024-01-01 15:00"))
+    await job.cluster.terminate(1)
+    shutil.rmtree(Path(job.cluster.data_dir(1), "raft"))
+    shutil.copytree(job.root / "disk", job.cluster.data_dir(1), dirs_exist_ok=True)
+    shutil.copytree(job.root / "earlier", job.root / "cache", dirs_exist_ok=True)
+    for file in set(Path(job.backup.dir).glob("*.ledger")) - files:
+        file.unlink()
+    job.cluster.start()
+
+    last = []
+    for time in "01 16:00", "01 17:00", "01 18:00", "09 12:00":
+        end = await job.grow()
+        last.append(job.dated(f"2024-01-{time}"))
+    job.follow(MONTHLY)
+    assert kept | {first} <= job.ids(), kept - job.ids()
+    assert last[1] not in job.ids(), "a history is still thinned out"
+    listed = json.loads(job.call("restic", "snapshots", "--json"))
+    assert len({(one["hostname"], *one["paths"]) for one in listed}) == 1, listed
+    histories = [min(one["tags"]) for one in listed if one["id"] in kept and "tags" in one]
+    assert len(set(histories)) == 3, listed
+    cluster_id = json.loads(pay_tool(job.cluster, "status", "--json").stdout)["cluster_id"]
+    assert min(listed[-1]["tags"]).startswith(f"history-{cluster_id[:16]}-"), listed
+    assert where(job.follow(RESTORE)) == end
+
+
+@case(300)
+async def nothing_is_deleted_before_the_kept_snapshot_is_verified(run):
+    job, _ = await upgraded(run)
+    for hour in 10, 11, 12:
+        job.dated(f"2024-01-01 {hour}:00")
+    job.call("restic", "backup", "--host", "other", job.etc)
+    packs = set(job.root.glob("vault/data/*/*"))
+    await job.grow()
+    job.call()
+    job.backup.dir += "-erased"
+    end = await job.grow(8)
+    job.call()
+    before = job.ids()
+    pack = max(set(job.root.glob("vault/data/*/*")) - packs, key=lambda one: one.stat().st_size)
+    whole = pack.read_bytes()
+    pack.write_bytes(bytes(min(4096, len(whole))) + whole[4096:])
+    for anchor in ERASURE, MONTHLY:
+        job.follow(anchor, status=1)
+        assert before <= job.ids(), anchor
+    pack.write_bytes(whole)
+
+    for host in "other", "mistyped":
+        job.follow(ERASURE, status=1, host=host)
+    job.configure("")
+    assert "absolute path" in job.follow(ERASURE, status=1)
+    assert before <= job.ids()
+    job.configure(job.backup.dir)
+    job.follow(ERASURE)
+    other, own = json.loads(job.call("restic", "snapshots", "--json"))
+    assert other["hostname"] == "other" and job.backup.dir in own["paths"]
+    assert where(job.follow(RESTORE)) == end
+
+
+@case(240)
+async def a_snapshot_dated_ahead_fails_the_job_with_a_remedy(run):
+    job, (seq, _) = await upgraded(run)
+    ahead = datetime.now(timezone.utc) + timedelta(days=3)
+    for host in job.cluster.name, "other":
+        job.call("restic", "backup", "--host", host, "--time", f"{ahead:%F %T}", job.backup.dir)
+    end = await job.grow()
+    printed = job.call(status=65)
+    assert job.snapshots() == 4
+    assert Path(job.cluster.data_dir(1), "off-site").read_text().split()[1] == str(seq)
+    before = job.ids()
+    job.follow(ERASURE, status=1)
+    job.follow(MONTHLY)
+    assert before <= job.ids()
+    job.call(*re.search("'payledger-off-site (.*?)'", printed)[1].split())
+    assert where(job.follow(RESTORE)) == end
+    job.call()
+    await job.shows(end[0])
+
+
+@case(240)
+async def a_restore_needs_no_write_access(run):
+    job, end = await upgraded(run)
+    vault = job.root / "vault"
+    pipe = vault / "index" / ("0" * 64)
+    os.mkfifo(pipe)
+    with subprocess.Popen([job.real, "-q", "-r", vault, "--no-cache", "-p",
+                           job.secrets / "password", "check"], stdout=subprocess.DEVNULL) as check:
+        async def locked():
+            return any(len(path.name) == 64 for path in vault.glob("locks/*"))
+        try:
+            await wait_until("the lock", 30, locked)
+        finally:
+            check.kill()
+    pipe.unlink()
+    printed = job.follow(RESTORE)
+    assert where(printed) == end and "1 snapshots" in printed, printed
+    job.call("restic", "unlock")
+    output("mount", "--bind", "--read-only", vault, vault)
+    try:
+        printed = job.follow(RESTORE)
+    finally:
+        output("umount", "--lazy", vault)
+    assert where(printed) == end and "1 snapshots" in printed, printed
