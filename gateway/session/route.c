@@ -252,10 +252,11 @@ static enum route_action route_ready(struct session *session)
         return answer(session, 503, "not ready: the node is stopping\n");
     }
     if (status.ready) {
+        /* Client libraries move only to a node that names itself, so a full node does not. */
         struct http_response response = {.status = 200,
                                          .content_type = TEXT_PLAIN,
                                          .body = TEXT("ready\n"),
-                                         .ready_node = status.node,
+                                         .ready_node = session->refused ? 0 : status.node,
                                          .leads = status.leader == status.node};
         session_respond(session, &response);
         return ROUTE_ANSWERED;

@@ -91,6 +91,23 @@ static void test_a_full_node_still_says_how_it_is(void **state)
     rig_close(rig);
 }
 
+static void test_a_full_node_attracts_no_client(void **state)
+{
+    (void)state;
+    struct rig *rig = rig_with_places(1);
+    struct peer peers[2];
+    for (size_t i = 0; i < ARRAY_COUNT(peers); i++) {
+        peer_open(&peers[i], rig->port, NULL);
+        assert_int_equal(peer_request(&peers[i], "GET /readyz HTTP/1.1\r\nHost: a\r\n\r\n"), 200);
+        const char *response = (const char *)peers[i].text.data;
+        assert_non_null(strstr(response, "\r\n\r\nready\n"));
+        assert_int_equal(strstr(response, "Payledger-") != NULL, i == 0);
+    }
+    peer_close(&peers[0]);
+    peer_close(&peers[1]);
+    rig_close(rig);
+}
+
 /* A browser never reconnects after a 503. */
 static void test_an_event_source_is_told_to_reconnect(void **state)
 {
@@ -119,6 +136,7 @@ int main(void)
         cmocka_unit_test(test_too_many_connections_are_told_so),
         cmocka_unit_test(test_the_newest_are_heard_however_many_came),
         cmocka_unit_test(test_a_full_node_still_says_how_it_is),
+        cmocka_unit_test(test_a_full_node_attracts_no_client),
         cmocka_unit_test(test_an_event_source_is_told_to_reconnect),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
