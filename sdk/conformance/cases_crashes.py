@@ -17,7 +17,7 @@ async def repair(cluster):
 async def no_payment_or_event_is_lost_when_leaders_die(t):
     cluster, kills = t.ledger.cluster, 4 if t.world.full else 2
     t.cleanups.append(lambda: t.together(lambda: repair(cluster)))
-    client, consumer = await t.client(), await t.client()
+    client, consumer = await t.measuring_client(), await t.measuring_client()
     feed = {"from": 0, "accounts": [t.shop], "types": ["payment.posted"], "limit": 64}
     following = consumer.iterate(call("follow", feed), take=200 * kills)
 
@@ -70,7 +70,7 @@ async def no_payment_or_event_is_lost_when_leaders_die(t):
 async def every_outcome_is_true_when_all_nodes_die(t):
     cluster = t.ledger.cluster
     t.cleanups.append(lambda: t.together(lambda: repair(cluster)))
-    client = await t.client()
+    client = await t.measuring_client()
     value(await client.one(t.pay()))
 
     async def stall():

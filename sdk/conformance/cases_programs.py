@@ -1,7 +1,7 @@
 """Whole programs: exit, fork, threads, module loading, the test helpers, and the READMEs."""
 import re
 
-from world import SDK, Ledger, call, case, failed, once_a_language, run, scripted
+from world import REPLIES_MIN, SDK, Ledger, call, case, failed, once_a_language, run, scripted
 
 
 def readme(target):
@@ -27,17 +27,24 @@ import asyncio
 from os import environ as env
 from payledger import AsyncClient, Client, new_id
 client = {'Client' if t.target.sync else 'AsyncClient'}()
-print({pay if t.target.sync else f'asyncio.run({pay})'}["status"], flush=True)
+async def main():
+    return [({'' if t.target.sync else 'await '}{pay})["status"] for _ in range({REPLIES_MIN})]
+print(*asyncio.run(main()), flush=True)
+assert client._route.measured_at > 0, "no measurement has started"
 """
     else:
         program = f"""
+import assert from 'node:assert'
 import {{ env }} from 'node:process'
 import {{ Client, newId }} from 'payledger'
+const timeout = AbortSignal.timeout.bind(AbortSignal), limits = []
+AbortSignal.timeout = (ms) => limits.push(ms) && timeout(ms)
 const client = new Client({{ {'fetch, ' * bool(t.target.options)}timeoutMs: 600000 }})
-for (const amount of [1n, 2n]) {{
+for (let amount = 1n; amount <= {REPLIES_MIN}; amount++) {{
   const paid = await client.pay({{ id: newId(), debit: env.BANK, credit: env.SHOP, amount }})
   console.log(paid.status)
 }}
+assert({'!' * bool(t.target.options)}limits.includes(1500), 'the time limit of a measurement')
 """
     assert set((await t.script(program, exit_seconds=20)).split()) == {"posted"}
 

@@ -3,8 +3,9 @@
 Measuring
 1. A client starts at a random node. Only a reply to a call starts a measurement: five requests for
    /readyz to each address, on a new connection and without the key, for at most 1.5 s.
-2. The first reply and the first write measure at once. Then the interval is 2 s, 8 s, and 30 s from
-   there on, less up to a quarter at random. A higher `term` in a reply starts again at 2 s.
+2. Nothing is measured before the tenth reply, and a batch has one reply. The tenth reply and a
+   later first write measure at once. Then the interval is 2 s, 8 s, and 30 s from there on, less up
+   to a quarter at random. A higher `term` in a reply starts again at 2 s.
 3. A node's round trip is its fastest response in the last two measurements.
 
 Choosing
@@ -31,7 +32,7 @@ from aiohttp import web
 
 from cluster import wait_until
 from proxy import Proxy, error, ids_of
-from world import call, case, scripted, until, value
+from world import REPLIES_MIN, call, case, scripted, until, value
 
 READ, WRITE = call("ledger.info", raw=True), call("payment.newer", raw=True)
 FAR_MS = 10_000  # so far that a stalled machine does not end the wait for a move
@@ -72,16 +73,37 @@ class Site(Proxy):
         return {"result": {**self.state, "port": self.port}}
 
 
-class Scene:
-    """A client that has read once. Its three sites are equally far, and it uses the first."""
+async def silent_sites(t):
+    """Two addresses that never answer /readyz. Their results count those requests in `probes`."""
+    async def readyz(_request):
+        state["probes"] += 1
+        await asyncio.Future()
+    state, sites = {"probes": 0}, [await Site(t.ledger.urls("http")[0], n).start() for n in "12"]
+    for site in sites:
+        site.state, site.readyz = state, readyz
+        t.cleanups.append(site.close)
+    return ",".join(t.url(site.port) for site in sites)
 
-    async def start(self, t, **options):
+
+class Scene:
+    """A client and three equally far sites."""
+
+    async def open(self, t, **options):
         self.sites = [await Site(t.ledger.urls("http")[0], name).start() for name in "123"]
         t.cleanups += [site.close for site in self.sites]
         self.client = await t.client(*(t.url(site.port) + "/ledger" for site in self.sites),
                                      timeout=600, **options)
         self.now = 1000
+        return self
+
+    async def start(self, t, **options):
+        """Reads until the first measurement. The site in use comes first, and has one request."""
+        await self.open(t, **options)
+        for _ in range(REPLIES_MIN - 1):
+            (await self.site_of()).requests.clear()
         first = self.sites.index(await self.step())
+        if steers(t.target) and not options.get("in_order"):
+            assert all(site.probes for site in self.sites), "no measurement has run"
         return self, *self.sites[first:], *self.sites[:first]
 
     async def wait(self, seconds):
@@ -106,6 +128,22 @@ class Scene:
         """The site that the client uses after a step."""
         await self.step(seconds, one)
         return await self.site_of()
+
+
+@case(steers, quick=True)
+async def nothing_is_measured_before_the_tenth_response(t):
+    scene = await Scene().open(t)
+    site = await scene.step(0, WRITE)
+    items = [t.fields() for _ in range(2 * REPLIES_MIN)]
+    value(await scene.client.one(call("payment.batch", {"mode": "independent", "items": items})))
+    if not t.target.sync:
+        assert all(map(value, await scene.client.all(t.payments(2 * REPLIES_MIN))))
+    while len(site.requests) < REPLIES_MIN - 1:
+        site.state["term"] += 1
+        await scene.step(30)
+    assert not any(one.probes for one in scene.sites), "it measured too early"
+    await scene.step()
+    assert [len(one.probes) for one in scene.sites] == [5] * 3, "it did not measure"
 
 
 @case(steers, quick=True)
@@ -192,7 +230,8 @@ async def one_address_or_the_given_order_needs_no_measurement(t):
     a.faults = [error("no_leader")]
     assert await scene.after(30, WRITE) is b
     scene.client = await t.client(c)
-    await scene.step()
+    for _ in range(REPLIES_MIN):
+        await scene.step()
     assert not a.probes + b.probes + c.probes
 
 
@@ -302,6 +341,9 @@ async def a_writer_finds_the_real_leader_and_misses_no_event(t):
         calls.extend(t.payments(3))
         assert all(map(value, await client.all(calls[-3:], 1)))
         await wait_until(f"the move to node {number}", 20, arrived, 0.01)
+    value(await client.send("pretend", now=next(clock), trips=[30] * 3))
+    await client.all([READ] * REPLIES_MIN, 1)
+    assert value(await client.send("measured"))
     await reaches(leader, [30] * 3)
     following = client.iterate(call("follow", feed), take=7)
     near = leader % 3 + 1
@@ -315,35 +357,37 @@ async def a_writer_finds_the_real_leader_and_misses_no_event(t):
 
 @case(lambda target: scripted(target) and steers(target), release=True)
 async def a_measurement_survives_fork_and_keeps_no_process_alive(t):
-    sites = [await Site(t.ledger.urls("http")[0], name).start() for name in "12"]
-    for site in sites:
-        site.status = None
-        t.cleanups.append(site.close)
     await t.script(f"""
 import asyncio, os
 from payledger import AsyncClient, Client, _survey
 _survey.SURVEY_SECONDS = 600
+async def measure(client):
+    while (await client.ledger.info())["probes"] < 2:
+        pass
 if {t.target.sync}:
     client = Client()
-    client.ledger.info()
+    while client.ledger.info()["probes"] < 2:
+        pass
     if child := os.fork():
         assert os.waitpid(child, 0)[1] == 0
     client.call("payment.newer")
+    assert not client._route.survey.done()
 else:
-    asyncio.run(AsyncClient().ledger.info())
+    asyncio.run(measure(AsyncClient()))
 print("done", flush=True)
 """ if t.target.python else """
 import { Client } from 'payledger'
-const plain = setTimeout
-globalThis.setTimeout = (run, ms, ...rest) => plain(run, ms === 1500 ? 600000 : ms, ...rest)
-await new Client().ledger.info()
+const plain = AbortSignal.timeout.bind(AbortSignal)
+AbortSignal.timeout = (ms) => plain(ms === 1500 ? 600000 : ms)
+const client = new Client()
+while ((await client.ledger.info()).probes < 2);
 console.log('done')
-""", exit_seconds=20, PAYLEDGER_NODES=",".join(t.url(site.port) for site in sites))
+""", exit_seconds=20, PAYLEDGER_NODES=await silent_sites(t))
 
 
 @case(lambda target: target.sync, release=True)
 async def fork_waits_for_the_name_look_ups_of_a_measurement(t):
-    await t.script("""
+    await t.script(f"""
 import os, socket, threading
 from payledger import Client, _survey
 _survey.FORK_SECONDS = 600
@@ -357,7 +401,9 @@ counts = []
 os.register_at_fork(before=forking.set,
                     after_in_parent=lambda: counts.append(threading.active_count()))
 client = Client()
-client.ledger.info()
+for _ in range({REPLIES_MIN}):
+    client.ledger.info()
+assert threading.active_count() > 1, "no measurement runs"
 if not os.fork():
     os._exit(0)
 assert counts == [1], counts

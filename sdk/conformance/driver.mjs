@@ -111,6 +111,7 @@ const commands = {
       .map((one, at) => one.tripMs < Infinity ? { ...one, tripMs: trips[at] } : one)
   },
   measuring: ({ client }) => routes.get(client).endSurvey !== undefined,
+  measured: ({ client }) => routes.get(client).measuredAt > -Infinity,
   warnings: () => warnings.splice(0),
   retries: ({ client }) => retries.get(client),
   apply: ({ name, inputs }) => Promise.all(inputs.map((input) =>

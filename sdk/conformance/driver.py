@@ -133,6 +133,9 @@ class Commands:
         clients[client]._route.collect()
         return bool(clients[client]._route.survey)
 
+    def measured(client):
+        return clients[client]._route.measured_at > -math.inf
+
     def retries(client):
         return len(retries)
 

@@ -5,6 +5,21 @@ GO, JAVA = "go-http | steering.go | ", "java-http | Steering.java | "
 ASYNC = "python-ws | _lanes.py | "
 
 MUTANTS = {
+    "nothing_is_measured_before_the_tenth_response": [
+        ("nine responses measure nothing", NODE + "REPLIES_MIN = 10 | REPLIES_MIN = 9",
+         PYTHON + "REPLIES_MIN = 10 | REPLIES_MIN = 9", GO + "< repliesMin | < 9",
+         JAVA + "REPLIES_MIN = 10 | REPLIES_MIN = 9")],
+    "the_library_raises_no_sigpipe": [
+        ("a stopped measurement may write",
+         "python-sync | _survey.py | (WAKE_READER) | (socket.SHUT_RDWR)"),
+        ("a closed follow loop may write",
+         "python-sync | _http.py | sock, WAKE_READER | sock, socket.SHUT_RDWR"),
+        ("a measurement blocks SIGPIPE", "python-sync | _survey.py | {signal.SIGPIPE} | ()")],
+    "fake_timers_come_to_an_end": [
+        ("the time limit ends all timers", NODE + "cancelWatch(); | ")],
+    "the_workers_of_uwsgi_and_gunicorn_pay_and_measure": [
+        ("uWSGI's master measures nothing",
+         "python-sync | _steering.py | and not in_uwsgi_master() | ")],
     "a_client_takes_the_nearest_node_and_a_writer_the_leader": [
         ("readers stay spread", NODE + "=> this.writes && | =>", PYTHON + "if self.writes and | if",
          GO + "if c.writes && | if", JAVA + "= writes && | ="),

@@ -20,6 +20,7 @@ SDK = HERE.parent
 CASES = []
 AMOUNTS = ("amount", "amounts", "max", "min", "overdraft", "total")
 TICK_SECONDS = 0.1
+REPLIES_MIN = 10  # the reply that starts a client's first measurement
 ATTEMPT_FACTOR = 20  # stretches the 2 s after which a client repeats a request
 
 
@@ -392,6 +393,13 @@ class Trial:
         async def close():
             client.send("close")
         self.cleanups.append(close)
+        return client
+
+    async def measuring_client(self):
+        """A client of all nodes that has begun to measure them, unless it never does."""
+        client = await self.client()
+        assert all(map(value, await client.all([call("ledger.info")] * REPLIES_MIN, 1)))
+        assert value(await client.send("measured")) or self.target.options.get("fetch")
         return client
 
     async def proxy(self, *rules):

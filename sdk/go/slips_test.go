@@ -202,6 +202,24 @@ func TestAWrappedTransportSeesTheCallerAndKeepsDoubt(t *testing.T) {
 	fails(t, second(client.Pay(lossy, payment())), payledger.ErrOutcomeUnknown, "aborted")
 }
 
+func TestAWrappedTransportSeesOnlyTheCallsOfAShortTest(t *testing.T) {
+	var requests atomic.Int64
+	url := start(t).URL
+	client := must(payledger.New(payledger.Config{
+		Nodes: []string{url, strings.Replace(url, "127.0.0.1", "localhost", 1)},
+		WrapTransport: func(next http.RoundTripper) http.RoundTripper {
+			return roundTripper(func(r *http.Request) (*http.Response, error) {
+				requests.Add(1)
+				return next.RoundTrip(r)
+			})
+		}}))
+	defer client.Close()
+	for i := 0; i < 9; i++ {
+		must(client.Pay(ctx, payment()))
+	}
+	prints(t, "9", requests.Load())
+}
+
 type decoder func() error
 
 func (d decoder) UnmarshalJSON([]byte) error { return d() }

@@ -11,6 +11,7 @@ import (
 )
 
 const (
+	repliesMin   = 10 // before the first measurement, so that a short program has none
 	intervalMin  = 2 * time.Second
 	intervalMax  = 30 * time.Second
 	pauseMax     = 5 * time.Minute
@@ -32,6 +33,7 @@ type steering struct {
 	due, measuredAt, movedAt, pausedUntil time.Time
 	interval, pauseTime                   time.Duration
 	writes, moved                         bool
+	replies                               int64
 	seen                                  position
 	floor                                 int64            // the highest seq from nodes it has moved away from
 	reached                               map[string]int64 // the floor that each method has had a result for
@@ -90,7 +92,8 @@ func (c *Client) observe(a *attempt, one *call, e *RPCError, at position) {
 		c.due = now
 	}
 	c.writes = c.writes || one.write
-	if c.endSurvey != nil || c.closed() || e != nil && e.Data.Retryable ||
+	c.replies++
+	if c.replies < repliesMin || c.endSurvey != nil || c.closed() || e != nil && e.Data.Retryable ||
 		now.Before(c.due) || now.Before(c.pausedUntil) {
 		return
 	}

@@ -34,6 +34,13 @@ func (c *Client) Measuring() bool {
 	return c.endSurvey != nil
 }
 
+// Measured reports whether a measurement has ever started.
+func (c *Client) Measured() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.measuredAt.IsZero()
+}
+
 // Together holds payments back while start runs, so that a case knows which ones share a request.
 // The conformance suite adds this file to its copy of the library.
 func (c *Client) Together(start func()) {

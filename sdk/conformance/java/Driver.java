@@ -70,6 +70,11 @@ final class Driver {
             return client.engine.steering.survey != null;
           }
         };
+        case "measured" -> () -> {
+          synchronized (client.engine) {
+            return client.engine.steering.hasMeasured();
+          }
+        };
         case "retries" -> RETRIES.get(name)::get;
         case "warnings" -> () -> {
           List<String> found = new ArrayList<>();

@@ -6,6 +6,7 @@ import http.client
 import io
 import ipaddress
 import selectors
+import signal
 import socket
 import threading
 import time
@@ -17,6 +18,9 @@ from ._settings import Settings
 from ._transport import IDLE_SECONDS, REPLY_BYTES_MAX, Attempt, Failure, read_response
 
 Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)
+# How to shut down a socket that another thread uses. That thread may still write, if only a TLS
+# alert, and after SHUT_RDWR a write raises SIGPIPE.
+WAKE_READER = socket.SHUT_RD if hasattr(signal, "SIGPIPE") else socket.SHUT_RDWR
 
 
 def _left(deadline: float) -> float:
@@ -170,7 +174,7 @@ class Pool:
             self.closing = True
             for connection in self.following:
                 with contextlib.suppress(OSError):
-                    socket.socket.shutdown(connection.sock, socket.SHUT_RDWR)
+                    socket.socket.shutdown(connection.sock, WAKE_READER)
             self.drop_idle()
 
     def drop_idle(self) -> None:

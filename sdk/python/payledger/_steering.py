@@ -9,9 +9,10 @@ import time
 from ._call import Call
 from ._json import Fields, dumps, loads
 from ._settings import Settings
-from ._survey import Reading, Survey
+from ._survey import Reading, Survey, in_uwsgi_master
 from ._transport import Attempt
 
+REPLIES_MIN = 10  # before the first measurement, so that a short program has none
 INTERVAL_SECONDS_MIN = 2.0
 INTERVAL_SECONDS_MAX = 30.0
 PAUSE_SECONDS_MAX = 300.0
@@ -35,6 +36,7 @@ class Steering:
         self.due = self.measured_at = self.moved_at = self.paused_until = -math.inf
         self.interval = self.pause = INTERVAL_SECONDS_MIN
         self.writes = self.moved = False
+        self.replies = 0
         self.term = self.seq = 0  # the highest in any reply
         self.floor = 0  # the highest seq from the nodes that the client has moved away from
         self.reached: dict[str, int] = {}  # the floor that each method has had a result for
@@ -59,8 +61,9 @@ class Steering:
                 self.due = min(self.due, self.measured_at + INTERVAL_SECONDS_MIN)
             if call.write and not self.writes:
                 self.writes, self.due = True, self.due if self.survey else now
-            if not self.survey and not state.get("retryable") and \
-                    now >= max(self.due, self.paused_until):
+            self.replies += 1
+            if self.replies >= REPLIES_MIN and not self.survey and not state.get("retryable") and \
+                    now >= max(self.due, self.paused_until) and not in_uwsgi_master():
                 self.measured_at, self.due = now, now + self.interval * _random.uniform(0.75, 1)
                 self.interval = min(4 * self.interval, INTERVAL_SECONDS_MAX)
                 self.survey = Survey(self.settings)

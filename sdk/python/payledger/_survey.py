@@ -7,13 +7,15 @@ import http.client
 import math
 import os
 import re
+import signal
 import socket
+import sys
 import threading
 import time
 import weakref
 from dataclasses import dataclass, field
 
-from ._http import Connection
+from ._http import WAKE_READER, Connection
 from ._settings import Settings
 
 SAMPLES = 5  # on one connection; the fastest counts
@@ -31,11 +33,27 @@ class Reading:
     names: set[str] = field(default_factory=set)
 
 
+def in_uwsgi_master() -> bool:
+    """Whether uWSGI may fork this process. It skips Python's hooks, so no thread may be running.
+
+    Without --master, this is true of the first process until it has become a worker.
+    """
+    uwsgi = sys.modules.get("uwsgi")
+    return hasattr(uwsgi, "worker_id") and not any(
+        getattr(uwsgi, role)() for role in ("worker_id", "mule_id", "i_am_the_spooler")
+        if hasattr(uwsgi, role))
+
+
+def _linux_thread() -> int | None:
+    return threading.get_native_id() if sys.platform == "linux" else None
+
+
 class Survey:
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self.deadline = time.monotonic() + SURVEY_SECONDS
         self.stopped = False
+        self.caller = _linux_thread()
         self.readings = [Reading() for _ in settings.nodes]
         self.sockets: dict[threading.Thread, socket.socket] = {}
         self.threads = [threading.Thread(target=self._run, args=pair, name="payledger-survey",
@@ -58,7 +76,7 @@ class Survey:
         self.stopped = True
         for thread, sock in self.sockets.copy().items():
             with contextlib.suppress(OSError):
-                sock.shutdown(socket.SHUT_RDWR)
+                sock.shutdown(WAKE_READER)
             thread.join(SURVEY_SECONDS)
 
     def _run(self, url: str, reading: Reading) -> None:
@@ -69,6 +87,10 @@ class Survey:
                 raise ConnectionAbortedError
 
         with contextlib.suppress(Exception), contextlib.ExitStack() as cleanup:
+            # A write also raises SIGPIPE if the peer has closed. Linux sends it to the writing
+            # thread. Under gevent that is the caller's thread, whose mask must not change.
+            if _linux_thread() != self.caller:
+                signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGPIPE})
             connection = Connection(re.sub("^ws", "http", url), self.settings, self.deadline,
                                     connected)
             cleanup.enter_context(connection.sock)

@@ -3,10 +3,11 @@ import type { Call } from './call.js'
 import type { Fields } from './json.js'
 import type { Lane } from './lanes.js'
 import type { Settings } from './options.js'
-import { Reading, probe } from './survey.js'
+import { Reading, after, probe } from './survey.js'
 import type { Dial } from './survey.js'
 import type { Reply } from './transport.js'
 
+const REPLIES_MIN = 10 // before the first measurement, so that a short program has none
 const INTERVAL_MS_MIN = 2_000
 const INTERVAL_MS_MAX = 30_000
 const PAUSE_MS_MAX = 300_000
@@ -39,6 +40,7 @@ export class Steering {
   private pauseMs = INTERVAL_MS_MIN
   private writes = false
   private moved = false
+  private replies = 0
   private term = 0
   private seq = 0
   /** The highest seq from the nodes that the client has moved away from. */
@@ -56,6 +58,7 @@ export class Steering {
     this.readings = settings.nodes.map(() => new Reading())
     if (settings.inOrder || settings.nodes.length === 1) this.dial = undefined
     if (settings.fetch) this.dial = undefined // its connection attempts can keep the process alive
+    if (!globalThis.AbortSignal?.timeout) this.dial = undefined // as in old DOM emulators
   }
 
   protected get here(): number {
@@ -78,6 +81,7 @@ export class Steering {
     }
     if (call.write && !this.writes && !this.endSurvey) this.due = now
     this.writes ||= call.write
+    if (++this.replies < REPLIES_MIN) return
     if (this.endSurvey || state.retryable || now < Math.max(this.due, this.pausedUntil)) return
     this.measuredAt = now
     this.due = now + this.intervalMs * (1 - Math.random() / 4)
@@ -151,13 +155,15 @@ export class Steering {
     const { settings } = this
     const stops = settings.nodes.map(() => [new AbortController(), new AbortController()])
     const readings = settings.nodes.map(() => new Reading())
-    let { requests } = this
-    const timer = setTimeout(() => this.endSurvey?.(), limitMs)
-    const watch = setInterval(() => {
+    const watch = (requests: number): () => void => after(idleMs, () => {
       if (this.flying === 0 && requests === this.requests) stops.forEach(([, idle]) => idle.abort())
-      requests = this.requests
-    }, idleMs)
-    for (const one of [timer, watch]) (one as { unref?(): void }).unref?.()
+      else cancelWatch = watch(this.requests)
+    })
+    let cancelWatch = watch(this.requests)
+    const cancelLimit = after(limitMs, () => {
+      cancelWatch() // at once, because a fake clock may run all its timers before any promise
+      this.endSurvey?.()
+    })
     await new Promise<unknown>((resolve) => {
       this.endSurvey = () => resolve(undefined)
       void Promise.allSettled(stops.map(async ([end, idle], at) => {
@@ -165,8 +171,8 @@ export class Steering {
         await probe(dial(settings, url, end.signal, idle.signal), readings[at])
       })).then(resolve)
     })
-    clearTimeout(timer)
-    clearInterval(watch)
+    cancelLimit()
+    cancelWatch()
     for (const stop of stops.flat()) stop.abort()
     return readings
   }

@@ -20,6 +20,16 @@ export class Reading {
 export type Dial = (settings: Settings, url: string, end: AbortSignal, idle: AbortSignal) =>
 () => Promise<[status: number | undefined, role: unknown, name: unknown]>
 
+/**
+ * Starts a timer that keeps no process alive, and returns a function that cancels it. A measurement
+ * outlives its call, so with setTimeout a test's fake clock would count, run or discard its timers.
+ */
+export function after(ms: number, run: () => void): () => void {
+  const signal = AbortSignal.timeout(ms)
+  signal.addEventListener('abort', run)
+  return () => signal.removeEventListener('abort', run)
+}
+
 export async function probe(get: ReturnType<Dial>, reading: Reading): Promise<void> {
   for (let count = 0; count < SAMPLES; count++) {
     const begin = performance.now()

@@ -270,6 +270,8 @@ func begin(c command) func() (any, error) {
 		client.Pretend(c.Now, c.Trips)
 	case "measuring":
 		value = client.Measuring()
+	case "measured":
+		value = client.Measured()
 	case "retries":
 		value = retries[c.Client].Load()
 	case "warnings":

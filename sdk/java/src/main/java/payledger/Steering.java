@@ -16,6 +16,7 @@ import payledger.model.ErrorCode;
 
 /** Chooses the node. sdk/conformance/cases_steering.py states the rule. Engine guards it. */
 final class Steering {
+  private static final long REPLIES_MIN = 10; // so that a short program measures nothing
   private static final long INTERVAL_MS_MIN = 2_000;
   private static final long INTERVAL_MS_MAX = 30_000;
   private static final long PAUSE_MS_MAX = 300_000;
@@ -46,6 +47,7 @@ final class Steering {
   private long pausedUntil = NEVER;
   private long intervalMs = INTERVAL_MS_MIN;
   private long pauseMs = INTERVAL_MS_MIN;
+  private long replies;
   private long term;
   private long seq;
   private long floor; // the highest seq from the nodes that the client has moved away from
@@ -60,6 +62,10 @@ final class Steering {
 
   int here() {
     return (int) (turn % readings.size());
+  }
+
+  boolean hasMeasured() {
+    return measuredAt != NEVER;
   }
 
   /** Learns from an attempt's reply, and starts a measurement if one is due. */
@@ -86,7 +92,8 @@ final class Steering {
     }
     due = call.write && !writes && survey == null ? now : due;
     writes |= call.write;
-    if (survey == null && !state.path("retryable").asBoolean()
+    replies++;
+    if (replies >= REPLIES_MIN && survey == null && !state.path("retryable").asBoolean()
         && now >= Math.max(due, pausedUntil)) {
       measuredAt = now;
       due = now + intervalMs - ThreadLocalRandom.current().nextLong(intervalMs / 4);
@@ -162,7 +169,7 @@ final class Steering {
     } else if (moved) {
       pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
     }
-    if (measuredAt != NEVER) {
+    if (hasMeasured()) {
       pausedUntil = Math.max(pausedUntil, now + pauseMs);
     }
     moved = false;
