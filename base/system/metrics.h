@@ -170,7 +170,11 @@
            "When the newest backup run that was copied off site began; 0 if none is recorded")     \
     METRIC(OFF_SITE_SEQ, "payledger_off_site_seq", GAUGE, "The seq that this copy reaches")        \
     METRIC(BACKUP_MERGE_WARNING_TIME, "payledger_backup_merge_warning_timestamp_seconds", GAUGE,   \
-           "When the last backup run with a merge warning began; 0 if none is recorded")
+           "When the last backup run with a merge warning began; 0 if none is recorded")           \
+    METRIC(PRESERVED_LEDGERS, "payledger_preserved_ledgers", GAUGE,                                \
+           "Directories ledger.kept-*, which may hold lost payments: run payledgerd missing")      \
+    METRIC(NEEDED_NODE, "payledger_needed_node", GAUGE,                                            \
+           "Absent non-voter whose return can end the wait for a replaced disk, or 0")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

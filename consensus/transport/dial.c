@@ -151,7 +151,10 @@ static void dial_on_data(struct stream *stream, void *data, const uint8_t *bytes
             endpoint_refused(dial->endpoint, "outgoing", stream_peer_address(stream),
                              dial->peer->id, reason);
         }
-        dial_finish(dial, STATUS_FOREIGN);
+        /* A node that repairs itself reports this cause in /readyz. */
+        const bool is_earlier =
+            dial->kind == CONNECTION_COPY && strcmp(reason, refusal_text(REFUSAL_EARLIER)) == 0;
+        dial_finish(dial, is_earlier ? STATUS_DIVERGED : STATUS_FOREIGN);
         return;
     }
     dial_finish(dial, STATUS_OK);

@@ -1,10 +1,12 @@
 /*
- * What this process takes of its machine: memory by what holds it, and open files. Read on a thread
- * of libuv's pool, since /proc may take a while; the metrics have it, and so all nodes know it.
+ * What this process takes of its machine: memory by what holds it, open files and preserved
+ * ledgers. Read on a thread of libuv's pool, since /proc and the disk may take a while; the metrics
+ * have it, and so all nodes know it.
  */
 #include "node/cluster/cluster.h"
 
 #include "base/system/process.h"
+#include "node/transfer/transfer.h"
 
 enum { FOOTPRINT_PERIOD_MS = 5000 };
 
@@ -19,10 +21,21 @@ struct footprint {
     uint64_t read_at_ns;
 };
 
+/* If the directory cannot be listed, the last count stays. */
+static void preserved_count(struct node *node, const char *data)
+{
+    uint32_t count = 0;
+    if (kept_count(data, &count) == 0) {
+        metric_set(&node->metrics, METRIC_PRESERVED_LEDGERS, count);
+    }
+}
+
 void footprint_open(struct node *node)
 {
     node->footprint = node_state_new(node, sizeof(*node->footprint));
     node->footprint->node = node;
+    /* The first status after a restart must not tell the peers that the directories are gone. */
+    preserved_count(node, node->config->data);
 }
 
 static void footprint_read(uv_work_t *work)
@@ -31,6 +44,7 @@ static void footprint_read(uv_work_t *work)
     footprint->known = process_memory(&footprint->memory);
     footprint->limit_bytes = process_memory_limit();
     footprint->open_files = process_open_files();
+    preserved_count(footprint->node, datadir_path(footprint->node->dir));
 }
 
 static void footprint_tell(uv_work_t *work, int status)

@@ -87,6 +87,9 @@ static uint32_t log_waits_show(struct node *node, uint64_t now_ns)
                               : resume_awaited(node) != 0 ? resume_awaited(node)
                                                           : promote_awaited(node);
     metric_set(&node->metrics, METRIC_AWAITED_NODE, blocking);
+    metric_set(&node->metrics, METRIC_NEEDED_NODE,
+               blocking != 0 && blocking == promote_awaited(node) ? promote_needed(node, now_ns)
+                                                                  : 0);
     metric_set(&node->metrics, METRIC_UNHEARD_NODE, blocking == 0 ? own.awaited : 0);
     metric_set(&node->metrics, METRIC_COPIED_NODE,
                node_leader_is_known(node, now_ns) ? 0 : rejoin_copy(node));

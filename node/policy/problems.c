@@ -336,6 +336,18 @@ static int64_t backup_same_disk(const struct seen *seen, const struct cluster_no
     return 1;
 }
 
+/* A node also preserves a ledger whose payments the cluster has. Only `missing` can tell. */
+static int64_t ledger_preserved(const struct seen *seen, const struct cluster_node *node,
+                                char *text)
+{
+    (void)seen;
+    append(text, PROBLEM_TEXT_BYTES,
+           "node %u's ledger.kept-* may hold payments that the cluster lacks: recover them with "
+           "`payledgerd missing`, then move the directory away",
+           node->id);
+    return node->counters[METRIC_PRESERVED_LEDGERS] > 0 ? 1 : 0;
+}
+
 /* ---- the table ----------------------------------------------------------------------------- */
 
 #define HELP_OUTAGE   "docs/operations/recovery.md#choose-a-runbook"
@@ -348,6 +360,7 @@ static int64_t backup_same_disk(const struct seen *seen, const struct cluster_no
 #define HELP_BACKUP   "docs/operations/backup.md#back-up"
 #define HELP_CONFIG   "docs/operations/deploy.md#change-the-configuration"
 #define HELP_EXPIRY   "docs/operations/troubleshooting.md#refused-expiries"
+#define HELP_KEPT     "docs/operations/recovery.md#preserved-ledgers"
 #define HELP_RENEW    "docs/operations/certificates.md#renew-certificates"
 
 enum about { ABOUT_CLUSTER, ABOUT_HEARD, ABOUT_ANY }; /* nodes that are heard, or any */
@@ -391,6 +404,7 @@ static const struct problem_row {
     {"config_pending", HELP_CONFIG, ABOUT_HEARD, CONFIG_PENDING_BEGIN_MS, 1, NEVER, config_unused},
     {"admin_line", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 1, NEVER, admin_line},
     {"expiry_refused", HELP_EXPIRY, ABOUT_CLUSTER, 0, 1, NEVER, expiry_refused},
+    {"ledger_preserved", HELP_KEPT, ABOUT_ANY, 0, 1, NEVER, ledger_preserved},
 };
 
 /* ---- beginning and ending ------------------------------------------------------------------ */

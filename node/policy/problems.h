@@ -10,7 +10,7 @@
 #include "node/policy/recent_errors.h"
 
 enum {
-    PROBLEM_KINDS = 29, /* rows of the table in problems.c */
+    PROBLEM_KINDS = 30, /* rows of the table in problems.c */
     PROBLEM_PERIOD_MS = 1000,
     LOSS_TEXT_BYTES = 224,
     MAP_LOW_PERCENT = 80,

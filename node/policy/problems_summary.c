@@ -3,6 +3,9 @@
 
 #include "base/check.h"
 
+/* Nodes vote by themselves, or name `proceed`, within twice RESUME_AFTER_MS and an election. */
+enum { VOTE_ADVICE_S = 15 };
+
 const struct cluster_node *problems_node(const struct cluster_status *status, uint32_t id)
 {
     for (uint32_t i = 0; i < status->nodes_count; i++) {
@@ -112,9 +115,13 @@ static void stopped_write(const struct seen *seen, char *text)
         append(text, SUMMARY_BYTES, "%u of %u nodes %s up, %u are needed.", status->up,
                status->members, status->up == 1 ? "is" : "are", needed);
         if (voters_left(status) < needed) {
+            /* The command comes last, because a health problem has only the first sentences. */
             append(text, SUMMARY_BYTES,
-                   " Too many nodes lost their disks: bring one back, or use payledgerd restore "
-                   "--accept-loss.");
+                   " Too many nodes lost their disks: bring one back. Otherwise start all nodes, "
+                   "and wait for any state transfer and then %d seconds, because they may regain "
+                   "their votes. Only if this message remains, use payledgerd restore "
+                   "--accept-loss.",
+                   VOTE_ADVICE_S);
         } else if (voters_unheard(status) >= needed) {
             append(text, SUMMARY_BYTES,
                    " Or node %u is cut off and the others still run: query them.", status->node);

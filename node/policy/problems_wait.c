@@ -63,6 +63,13 @@ bool problems_vote_wait(const struct cluster_status *status, const struct cluste
                         "keep its data, and %s on node %u",
                         node->id, absent, remedy, node->id) > 0;
     }
+    const uint32_t needed = gauge_of(node, METRIC_NEEDED_NODE);
+    if (needed != 0) {
+        return snprintf(text, PROBLEM_TEXT_BYTES,
+                        "node %u waits for node %u, because node %u lost its vote: start node %u, "
+                        "or %s on node %u and risk losing payments",
+                        node->id, needed, absent, needed, remedy, node->id) > 0;
+    }
     if (awaited != NULL && awaited->reachable && !awaited->votes) {
         return snprintf(text, PROBLEM_TEXT_BYTES,
                         "node %u needs the vote of node %u's old disk: bring that disk back, or %s "

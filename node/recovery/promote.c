@@ -258,6 +258,37 @@ uint32_t promote_awaited(struct node *node)
     return waits && has_lasted(node, periods * RESUME_AFTER_MS) ? plan->absent : 0;
 }
 
+static bool is_silent(struct node *node, uint32_t id, uint64_t now_ns)
+{
+    const struct peer_state *peer = node_peer(node, id);
+    return id != node->id &&
+           (peer == NULL || (!peer_reachable(peer, now_ns) && rejoin_ask_of(node, peer) == NULL));
+}
+
+uint32_t promote_needed(struct node *node, uint64_t now_ns)
+{
+    const struct consensus_voters voters = consensus_voters(node->consensus);
+    if (!node->promote->plan.all_run || 2 * running_count(node, &voters) != voters.count) {
+        return 0;
+    }
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    const struct consensus_voters earlier = earlier_voters(node, members.index, now_ns);
+    for (uint32_t i = 0; i < earlier.count; i++) {
+        if (is_silent(node, consensus_number(earlier.raft_ids[i]), now_ns)) {
+            return consensus_number(earlier.raft_ids[i]);
+        }
+    }
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const uint32_t id = node->peers[i].id;
+        if (is_silent(node, id, now_ns) &&
+            (members_lives(&members, id) != 0 || config_node(node->config, id) != NULL)) {
+            return id;
+        }
+    }
+    return 0;
+}
+
 static bool is_due(struct node *node, uint64_t now_ns)
 {
     return needs_no_command(node) ? has_lasted(node, RESUME_AFTER_MS)

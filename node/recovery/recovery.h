@@ -137,6 +137,9 @@ uint64_t promote_wanted_term(const struct node *node);
 void promote_tick(struct node *node, uint64_t now_ns);
 /* The absent voter without which this node could give the running nodes a quorum, or 0. */
 uint32_t promote_awaited(struct node *node);
+/* For reports only: an absent non-voter that keeps the intact half of the voters from going on
+ * without a command, or 0. */
+uint32_t promote_needed(struct node *node, uint64_t now_ns);
 /* Whether this node hears every possible member, and no longer log than `peer`'s counts. */
 bool promote_vouches(const struct node *node, const struct peer_state *peer);
 /* May this quarantined peer rejoin for that, without a leader? */

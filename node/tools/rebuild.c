@@ -92,8 +92,15 @@ static void leftovers_print(const char *data)
         (void)glob(patterns[i], i > 0 ? GLOB_APPEND : 0, NULL, &found);
     }
     for (size_t i = 0; i < found.gl_pathc; i++) {
-        (void)printf("may hold erased metadata, delete it when no longer needed: %s/%s\n", data,
-                     found.gl_pathv[i]);
+        const char *name = found.gl_pathv[i];
+        const char *advice = "delete it when no longer needed";
+        if (strstr(name, "ledger.kept-") == name) {
+            advice = "and may hold payments that the cluster lacks, so first recover them with "
+                     "`payledgerd missing` (docs/operations/old-disk.md)";
+        } else if (strstr(name, "raft/lost-") == name) {
+            advice = "but keep it if you ran `proceed`, because it may hold lost payments";
+        }
+        (void)printf("may hold erased metadata, %s: %s/%s\n", advice, data, name);
     }
     globfree(&found);
 }

@@ -233,8 +233,10 @@ static void fetch_on_open(void *data, struct stream *stream, enum status status)
     static const struct stream_callbacks callbacks = {.on_data = fetch_on_data,
                                                       .on_close = fetch_on_close};
     struct fetch *fetch = data;
+    const bool is_abandoned = status == STATUS_DIVERGED;
+    transfer_peer(fetch->node, fetch->peer)->is_abandoned = is_abandoned;
     if (status != STATUS_OK) {
-        fetch_fail(fetch, status_text(status));
+        fetch_fail(fetch, is_abandoned ? "it is in a second cluster" : status_text(status));
         return;
     }
     fetch->stream = stream;
@@ -307,6 +309,11 @@ static void fetch_show(const struct fetch *fetch)
 {
     struct client_port *port = &fetch->node->port;
     const struct download *download = &fetch->download;
+    uint32_t abandoned = 0;
+    for (uint32_t i = 0; i < fetch->node->peers_count; i++) {
+        const uint32_t id = fetch->node->peers[i].id;
+        abandoned = transfer_peer(fetch->node, id)->is_abandoned ? id : abandoned;
+    }
     if (fetch->state >= FETCH_JOURNAL && download->target.seq > 0) {
         client_port_waits(
             port, "copying the ledger from node %u: %llu bytes received, at seq %llu of %llu",
@@ -319,6 +326,12 @@ static void fetch_show(const struct fetch *fetch)
         client_port_waits(port, "cannot copy the ledger: raise map_mb and restart this node");
     } else if (fetch->needed_bytes != 0) {
         fetch_space_show(fetch->node, fetch->needed_bytes);
+    } else if (abandoned != 0) {
+        client_port_waits(
+            port,
+            "waiting for a peer to copy the ledger from: node %u is in a second cluster "
+            "with another history. See docs/reference/recovery.md#different-histories",
+            abandoned);
     } else {
         client_port_waits(port,
                           "waiting for a peer to copy the ledger from: %u attempts so far. Start "

@@ -268,6 +268,7 @@ static enum download_result target_take(struct download *download, uint32_t peer
         download->covered_term = audit_covered_term(download->node->dir, &download->target);
     }
     if (is_abandoned(download)) {
+        transfer_peer(download->node, peer)->is_abandoned = true;
         return reject(download, peer, "it does not contain this node's history since `proceed`");
     }
     if (download->files > 0 && download->target.seq < download->end.seq) {

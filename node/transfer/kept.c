@@ -52,21 +52,20 @@ static bool is_other_file(const char *path, const char *own_path)
     return stat(path, &file) == 0 && (stat(own_path, &own) != 0 || file.st_ino != own.st_ino);
 }
 
-static uint32_t kept_count(const struct node *node)
+int kept_count(const char *data, uint32_t *count)
 {
-    uint32_t count = 0;
-    DIR *stream = opendir(datadir_path(node->dir));
+    DIR *stream = opendir(data);
     if (stream == NULL) {
-        fail_stop(EXIT_DISK, PART, "cannot list %s: %s", datadir_path(node->dir), strerror(errno));
+        return errno;
     }
+    uint32_t found = 0;
     for (const char *name = directory_next(stream); name != NULL; name = directory_next(stream)) {
-        count += strncmp(name, KEPT_PREFIX, sizeof(KEPT_PREFIX) - 1) == 0;
+        found += strncmp(name, KEPT_PREFIX, sizeof(KEPT_PREFIX) - 1) == 0;
     }
-    if (errno != 0) {
-        fail_stop(EXIT_DISK, PART, "%s: %s", datadir_path(node->dir), strerror(errno));
-    }
+    const int error = errno;
     (void)closedir(stream);
-    return count;
+    *count = error == 0 ? found : *count;
+    return error;
 }
 
 /* What is lacking to preserve one more ledger, or NULL. */
@@ -76,7 +75,12 @@ static const char *lack_of(const struct node *node)
     const bool is_short =
         statvfs(datadir_path(node->dir), &disk) == 0 &&
         (uint64_t)disk.f_bavail * disk.f_frsize < node->config->disk_reserve_bytes;
-    return is_short ? "space" : kept_count(node) >= KEPT_LEDGERS_MAX ? "place" : NULL;
+    uint32_t count = 0;
+    const int error = is_short ? 0 : kept_count(datadir_path(node->dir), &count);
+    if (error != 0) {
+        fail_stop(EXIT_DISK, PART, "cannot list %s: %s", datadir_path(node->dir), strerror(error));
+    }
+    return is_short ? "space" : count >= KEPT_LEDGERS_MAX ? "place" : NULL;
 }
 
 static bool difference_log(void *data, uint64_t seq, const struct uuid *id)

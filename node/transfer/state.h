@@ -19,6 +19,7 @@ struct unserved {
 struct transfer_peer {
     uint64_t rests_until_ms; /* monotonic: it is ignored, because it sent wrong data or was slow */
     bool is_newer;           /* its ledger needs a newer version */
+    bool is_abandoned;       /* for reports: it last had a history that `proceed` left behind */
     enum transfer_form form; /* of the next request */
 };
 

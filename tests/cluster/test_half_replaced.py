@@ -6,7 +6,7 @@ import signal
 from client import payment
 from cluster import wait_until
 from harness import case
-from health import all_spare
+from health import all_spare, shown
 from journal_transfer import killed_after
 from membership import join
 from preload import preloaded
@@ -28,7 +28,7 @@ async def stores_more(cluster, before):
     await wait_until("node 1 to store a change", 30, stored, 0.02)
 
 
-async def replace_in_a_shrink(ledger, removed, replaced):
+async def replace_in_a_shrink(ledger, removed, replaced, absent=()):
     """Leader 1 removes the first node. The disks that are then replaced never store that."""
     cluster = ledger.cluster
     fault = pathlib.Path(cluster.dir, "fault")
@@ -43,7 +43,7 @@ async def replace_in_a_shrink(ledger, removed, replaced):
     await asyncio.to_thread(cluster.post, 1, "cluster.remove", {"nodes": removed})
     await ledger.logged(1, f"node {removed[0]} is being removed")
     await stores_more(cluster, before)
-    cluster.kill(*replaced)
+    cluster.kill(*replaced, *absent)
     for number in replaced:
         join(cluster, number)
 
@@ -135,5 +135,19 @@ async def a_crash_before_the_change_is_stored_only_delays_it(run):
     await replace_in_a_shrink(ledger, [2, 3], [3])
     assert await cluster.wait_exit(1, 40) == -signal.SIGKILL
     cluster.start(1)
+    await all_spare(cluster, 40)
+    await ledger.check()
+
+
+@case(150, long_only=True)
+async def status_names_the_absent_node_whose_return_ends_the_wait(run):
+    ledger = await Ledger.start(run)
+    cluster = ledger.cluster
+    await replace_in_a_shrink(ledger, [2, 3], [3], absent=[2])
+    for number in (1, 3):
+        status = await shown(cluster, number, "the wait", lambda one: "proceed" in one["summary"])
+        assert "Node 1 waits for node 2" in status["summary"], status["summary"]
+        assert "start node 2, or run `payledgerd proceed --without 3`" in status["summary"]
+    cluster.start(2)
     await all_spare(cluster, 40)
     await ledger.check()

@@ -11,7 +11,8 @@ from pathlib import Path
 from book import Book, Stream, check_stream
 from cluster import free_ports, wait_until
 from harness import HERE, TREE, case
-from releases import CONFIG, FIFTH, FOURTH, SIXTH, THIRD, TRY_AGAIN, daemon, release_build
+from health import problems, shown
+from releases import CONFIG, FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, TRY_AGAIN, daemon, release_build
 from surroundings import UNIT
 
 FINAL_STATUSES = re.search(r"^RestartPreventExitStatus=(.*)", UNIT.read_text(), re.MULTILINE)[1]
@@ -247,3 +248,24 @@ async def a_node_whose_exit_status_forbids_a_restart_is_not_started(run):
         assert not machines.jobs
         machines.set(1, ExecMainStatus=6)  # SIGABRT, and a part of 64
         await machines.upgrade(1).ends()
+
+
+@case(240, long_only=True, sanitized=False)
+async def a_preserved_ledger_blocks_neither_the_upgrade_nor_the_last_release(run):
+    cluster = await old_cluster(run, SEVENTH, nodes=3)
+    old_client = f"{cluster.build}/payledger"
+    for number in cluster.nodes:
+        Path(cluster.data_dir(number), "ledger.kept-7").mkdir()
+    with contextlib.closing(Machines(run, cluster)) as machines:
+        for number in cluster.nodes:
+            await machines.upgrade(number).ends()
+            for asked, node in cluster.nodes.items():
+                await shown(cluster, asked, "the notices of the upgraded nodes", lambda status: (
+                    len(problems(status, "ledger_preserved")) == (number if asked <= number else 0)
+                    and status["spare"] == 1
+                    and all(one["severity"] == "notice" for one in status["problems"])))
+                for client in (old_client, "payledger"):
+                    said = cluster.program(client, "status", "--node",
+                                           f"127.0.0.1:{node.client_port}", check=True).stdout
+                    assert said.startswith("Payments run; any one node may fail.\n"), said
+                    assert ("payledgerd missing" in said) == (asked <= number), said

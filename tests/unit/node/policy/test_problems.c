@@ -536,12 +536,39 @@ static void an_outage_links_to_the_runbooks_and_a_rare_case_to_its_section(void 
                         "docs/reference/recovery.md#a-node-was-outvoted");
 }
 
+static void a_restore_is_never_suggested_without_the_wait(void **state)
+{
+    (void)state;
+    now.voters = 2;
+    status.payments_accepted = false;
+    status.nodes[1].votes = status.nodes[2].votes = false;
+    pass(10);
+    assert_non_null(strstr(status.summary, "Too many nodes lost their disks"));
+    const char *wait = strstr(status.summary, "wait for any state transfer and then 15 seconds");
+    assert_true(wait != NULL && strstr(wait, "restore --accept-loss.") != NULL);
+    assert_null(strstr(find("payments_stopped", 0)->text, "restore"));
+}
+
+static void a_preserved_ledger_is_a_notice_even_while_its_node_is_down(void **state)
+{
+    (void)state;
+    status.nodes[1].counters[METRIC_PRESERVED_LEDGERS] = KEPT_LEDGERS_MAX;
+    pass(10);
+    expect("ledger_preserved", 2, NOTICE);
+    assert_string_equal(status.summary, "Payments run; any one node may fail.");
+    status.nodes[1].reachable = false;
+    pass(60);
+    expect("ledger_preserved", 2, NOTICE);
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_healthy_cluster_has_none),
+        TEST(a_restore_is_never_suggested_without_the_wait),
+        TEST(a_preserved_ledger_is_a_notice_even_while_its_node_is_down),
         TEST(an_outage_links_to_the_runbooks_and_a_rare_case_to_its_section),
         TEST(only_nodes_that_all_reach_each_other_count),
         TEST(a_wait_never_overstates_what_survives),
