@@ -130,6 +130,7 @@ static void state_publish(struct node *node)
         log_info(PART, "the next start changes: %s", watch->error);
     }
     memcpy(watch->logged, watch->error, sizeof(watch->logged));
+    metric_set(&node->metrics, METRIC_KEY_MISMATCH, strstr(watch->error, TLS_KEY_MISMATCH) != NULL);
     metric_set(&node->metrics, METRIC_CONFIG_STATE, state);
     metric_set(&node->metrics, METRIC_ADMIN_LINE, node->config->has_admin);
 }

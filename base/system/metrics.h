@@ -174,7 +174,9 @@
     METRIC(PRESERVED_LEDGERS, "payledger_preserved_ledgers", GAUGE,                                \
            "Directories ledger.kept-*, which may hold lost payments: run payledgerd missing")      \
     METRIC(NEEDED_NODE, "payledger_needed_node", GAUGE,                                            \
-           "Absent non-voter whose return can end the wait for a replaced disk, or 0")
+           "Absent non-voter whose return can end the wait for a replaced disk, or 0")             \
+    METRIC(KEY_MISMATCH, "payledger_key_mismatch", GAUGE,                                          \
+           "1 while the TLS key on disk does not match the certificate")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

@@ -5,6 +5,7 @@
 #include "node/policy/problems_summary.h"
 
 #include "base/check.h"
+#include "base/net/tls.h"
 #include "base/system/log.h"
 
 #include <inttypes.h>
@@ -269,9 +270,11 @@ static int64_t config_invalid(const struct seen *seen, const struct cluster_node
 {
     (void)seen;
     append(text, PROBLEM_TEXT_BYTES,
-           "node %u could not start again, because cluster.conf or a TLS file is invalid: "
-           "see its log, and fix the file before any restart",
-           node->id);
+           "node %u could not start again, because %s: see its log, and fix the file before any "
+           "restart",
+           node->id,
+           node->counters[METRIC_KEY_MISMATCH] != 0 ? TLS_KEY_MISMATCH
+                                                    : "cluster.conf or a TLS file is invalid");
     return node->counters[METRIC_CONFIG_STATE] == CONFIG_INVALID ? 1 : 0;
 }
 
@@ -321,8 +324,8 @@ static int64_t backup_same_disk(const struct seen *seen, const struct cluster_no
 {
     const uint64_t newest_s = node->counters[METRIC_BACKUP_TIME];
     append(text, PROBLEM_TEXT_BYTES,
-           "node %u's backup is on the disk of its data, or in memory, and would be lost with "
-           "it: back up to another disk",
+           "node %u's backup is on the disk of its data, in memory or on overlayfs, and would be "
+           "lost with it: back up to another disk",
            node->id);
     for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
         const struct cluster_node *other = &seen->status->nodes[i];
