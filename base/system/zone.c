@@ -4,6 +4,7 @@
 #include "base/text/date_text.h"
 
 #include <endian.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -89,10 +90,16 @@ bool zone_open(struct zone *zone, const char *name)
         return true;
     }
     const char *directory = getenv("TZDIR");
-    (void)snprintf(text, sizeof(text), ":%s/%s",
+    (void)snprintf(text, sizeof(text), "%s/%s",
                    directory != NULL ? directory : "/usr/share/zoneinfo", name);
-    zone->named = zone_exists(text + 1, &zone->is_corrupt) && setenv("TZ", text, 1) == 0;
+    char variable[1 + PATH_MAX] = ":"; /* the C library would put TZDIR before a relative path */
+    if (!zone_exists(text, &zone->is_corrupt) || realpath(text, variable + 1) == NULL ||
+        setenv("TZ", variable, 1) != 0) {
+        return false;
+    }
     tzset();
+    zone->is_corrupt = tzname[0][0] == '\0'; /* the C library has rejected the file's content */
+    zone->named = !zone->is_corrupt;
     return zone->named;
 }
 
