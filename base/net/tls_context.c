@@ -165,9 +165,11 @@ static bool context_load(SSL_CTX *ssl, const struct tls_options *options, char *
         SSL_CTX_use_PrivateKey(ssl, key) == 1 && SSL_CTX_check_private_key(ssl) == 1;
     EVP_PKEY_free(key);
     if (!matches) {
-        (void)snprintf(error, error_size,
-                       "key %s: " TLS_KEY_MISMATCH " %s: install both files of one pair",
-                       options->key_path, options->cert_path);
+        (void)snprintf(
+            error, error_size,
+            "key %s: " TLS_KEY_MISMATCH
+            " %s: install both files of one pair, with the node's certificate before any CA's",
+            options->key_path, options->cert_path);
     }
     return matches;
 }

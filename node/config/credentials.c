@@ -53,21 +53,20 @@ static bool chain_check(const struct config *config, struct tls_context *context
     const bool is_new = in_use != NULL && in_use->chain != ends->chain;
     const bool is_known = in_use != NULL && !is_new && (in_use->has_peers || !ends->has_peers);
     const char *objection = tls_context_objection(context, ends->has_peers, is_new, &is_about_ca);
-    ends->is_rejected = objection != NULL;
-    if (objection != NULL && !(is_known && in_use->is_rejected)) {
+    const char *obstacle = objection == NULL && ends->has_peers ? tls_context_trial(context) : NULL;
+    if (objection != NULL) {
         (void)snprintf(error, CREDENTIALS_ERROR_BYTES, "%s: fails verification against %s: %s%s",
                        config->tls_cert, config->tls_ca, objection,
                        is_about_ca ? " (that of a CA: see " TLS_CA_REMEDY ")" : "");
-        return false;
+    } else if (obstacle != NULL) {
+        (void)snprintf(
+            error, CREDENTIALS_ERROR_BYTES,
+            "peers need TLS 1.3, but a trial handshake with %s fails: %s. Check the "
+            "system's openssl.cnf (or OPENSSL_CONF), the key's type and the chain's size",
+            config->tls_cert, obstacle);
     }
-    const char *obstacle = ends->has_peers && !is_known ? tls_context_trial(context) : NULL;
-    if (obstacle != NULL) {
-        (void)snprintf(error, CREDENTIALS_ERROR_BYTES,
-                       "peers need TLS 1.3, but a trial handshake with %s fails: %s. Check the "
-                       "system's openssl.cnf (or OPENSSL_CONF) and the key's type",
-                       config->tls_cert, obstacle);
-    }
-    return obstacle == NULL;
+    ends->is_rejected = objection != NULL || obstacle != NULL;
+    return !ends->is_rejected || (is_known && in_use->is_rejected);
 }
 
 bool credentials_read(const struct config *config, const struct tls_ends *in_use,

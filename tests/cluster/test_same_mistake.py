@@ -110,6 +110,7 @@ async def half_copied_pairs_stop_no_node(run):
     status = await shown(cluster, 1, "three reports",
                          lambda now: len(problems(now, "config_invalid")) == 3)
     assert status["payments_accepted"]
+    assert all(MISMATCH in text for text in problems(status, "config_invalid").values()), status
     await pays_after_failed_reloads(run, cluster, MISMATCH, good)
 
 
@@ -189,6 +190,8 @@ async def only_peers_need_client_use(run):
     await both_reject(cluster, "clientAuth")
     issue(cluster, "node1", "ca", 90, NODE.format(1))
     await reload(cluster, 1)
+    append(cluster, "node1.pem", Path(cluster.pki, "ca.pem").read_text() * 400)
+    await both_reject(cluster, "excessive message size")  # although the verified chain is the same
     issue(cluster, "node1", "ca", 90, NODE.format(1) + "\nextendedKeyUsage = serverAuth")
     await both_reject(cluster, "clientAuth")
 
@@ -197,12 +200,18 @@ async def only_peers_need_client_use(run):
 async def a_truncated_time_zone_closes_no_period(run):
     cluster, zone = await run.started(nodes=1), "America/New_York"
     pay_tool(cluster, "period", "zone", zone)
-    Path(cluster.dir, "America").mkdir()
-    Path(cluster.dir, zone).write_bytes(Path("/usr/share/zoneinfo", zone).read_bytes()[:1000])
-    for line in ("close 2024-06", f"close 2024-06 --tz {zone}", f"zone {zone}"):
-        done = pay_tool(cluster, "period", *line.split(), status=2, env={"TZDIR": cluster.dir})
+    file, env = Path(cluster.dir, "zones", zone), {"TZDIR": "zones"}
+    file.parent.mkdir(parents=True)
+    whole = Path("/usr/share/zoneinfo", zone).read_bytes()
+    for content, line in itertools.product(
+            (whole[:1000], whole[:-200] + b"\xff" * 64 + whole[-136:]),
+            ("close 2024-06", f"close 2024-06 --tz {zone}", f"zone {zone}")):
+        file.write_bytes(content)
+        done = pay_tool(cluster, "period", *line.split(), status=2, env=env)
         assert f"{zone}: the time zone's file is truncated" in done.stderr
     assert not (await (await run.client(cluster)).call("period.get")).get("closed_before")
+    file.write_bytes(whole)
+    assert "-04:00" in pay_tool(cluster, "period", "close", "2024-06", env=env).stdout
 
 
 @case(90, sanitized=False)
