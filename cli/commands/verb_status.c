@@ -146,30 +146,17 @@ static uint32_t number_after(struct text text, const char *words)
     return number;
 }
 
-static void status_proceed(const struct console *console, int64_t node, uint32_t without)
-{
-    if (node != 0 && without != 0) {
-        (void)fprintf(console->out,
-                      "to go on without node %u, follow the runbook, and run on node %lld: "
-                      "payledgerd proceed --config cluster.conf --node %lld --without %u\n",
-                      without, (long long)node, (long long)node, without);
-    }
-}
-
-/* Nodes of every release name a wait only in their texts, and in the summary first. */
+/* Only the summary counts, because a problem also names a wait that no command can end. */
 static void status_runbook(const struct console *console, const struct value *status)
 {
-    static const char command[] = "proceed --without ";
-    const uint32_t waiting = number_after(member_text(status, "summary"), "Node ");
-    const uint32_t awaited = number_after(member_text(status, "summary"), command);
-    status_proceed(console, waiting, awaited);
-    for (const struct value *problem = value_first(member(status, "problems")); problem != NULL;
-         problem = value_next(problem)) {
-        const int64_t node = member_integer(problem, "node");
-        const uint32_t without = number_after(member_text(problem, "text"), command);
-        if (!member_boolean(problem, "over") && (node != waiting || without != awaited)) {
-            status_proceed(console, node, without);
-        }
+    const uint32_t node = number_after(member_text(status, "summary"), "Node ");
+    const uint32_t without = number_after(member_text(status, "summary"), "proceed --without ");
+    if (node != 0 && without != 0) {
+        (void)fprintf(console->out,
+                      "if this wait lasts and you must go on without node %u, follow the runbook, "
+                      "and run on node %u: payledgerd proceed --config cluster.conf --node %u "
+                      "--without %u\n",
+                      without, node, node, without);
     }
     if (!member_boolean(status, "payments_accepted")) {
         (void)fputs(STATUS_RUNBOOK, console->out);
@@ -220,11 +207,12 @@ static void *view_ask(void *data)
 }
 
 /* Asks all addresses at once, so that silent ones neither add up nor use the time of the rest. */
-static void status_ask_others(const struct console *console, struct status_view *views)
+static void status_ask_others(const struct console *console, bool pays, struct status_view *views)
 {
     struct client_options one = console->options;
     one.nodes_count = 1;
-    one.timeout_ms = STATUS_OTHER_MS;
+    /* A probe with a short --timeout must not fail while payments run. */
+    one.timeout_ms = pays && one.timeout_ms < STATUS_OTHER_MS ? one.timeout_ms : STATUS_OTHER_MS;
     one.refused_ms = 0;
     one.notices = NULL;
     pthread_t threads[CLIENT_NODES_MAX];
@@ -369,9 +357,9 @@ enum client_exit status_run(struct console *console)
     }
     const uint32_t count = console->options.nodes_count;
     struct status_view views[CLIENT_NODES_MAX] = {0};
-    if (count > 1 &&
-        (!member_boolean(reply.result, "payments_accepted") || status_lacks_node(reply.result))) {
-        status_ask_others(console, views);
+    const bool pays = member_boolean(reply.result, "payments_accepted");
+    if (count > 1 && (!pays || status_lacks_node(reply.result))) {
+        status_ask_others(console, pays, views);
     }
     /* The node that responded may be cut off: one that sees payments go on knows better. */
     for (uint32_t i = 0; i < count && !member_boolean(reply.result, "payments_accepted"); i++) {

@@ -459,9 +459,13 @@ static void judge(const struct seen *seen, const struct problem_row *row,
     }
 }
 
-static void judge_all(struct problems *problems, const struct seen *seen)
+/* A preserved ledger is always due, so that the first status after a start has it. */
+static void judge_all(struct problems *problems, const struct seen *seen, bool is_due)
 {
     for (uint32_t kind = 0; kind < PROBLEM_KINDS; kind++) {
+        if (!is_due && rows[kind].measure != ledger_preserved) {
+            continue;
+        }
         struct problem_state *states = problems->states[kind];
         if (rows[kind].about == ABOUT_CLUSTER) {
             judge(seen, &rows[kind], NULL, &states[0]);
@@ -514,10 +518,11 @@ void problems_look(struct problems *problems, const struct problems_now *now,
     summary_write(&seen, status->summary);
     const bool differs = problems_differ_show(status);
     problems_wait_show(status);
-    if (differs || now->now_ns >= problems->look_at_ns) {
+    const bool is_due = differs || now->now_ns >= problems->look_at_ns;
+    if (is_due) {
         problems->look_at_ns = now->now_ns + (uint64_t)PROBLEM_PERIOD_MS * NS_PER_MS;
-        judge_all(problems, &seen);
     }
+    judge_all(problems, &seen, is_due);
     status->problems_count = 0;
     show(problems, &seen, SEVERITY_ERROR, status);
     show(problems, &seen, SEVERITY_NOTICE, status);

@@ -6,7 +6,6 @@ import json
 import os
 import re
 import socket
-import time
 from pathlib import Path
 
 from book import posted
@@ -19,7 +18,7 @@ from manual import Shell, page_text
 from membership import join
 from raft_files import Ledger
 from state_transfer import QUEUE_DROPPED_S, Weight
-from waits import proceed_until_paying, reported_wait
+from waits import proceed_until_paying, reboot, reported_wait
 
 REAL_TIMEOUTS = True
 
@@ -92,6 +91,19 @@ async def status_prints_the_whole_proceed_command(run):
         assert commands == ["payledgerd proceed --config cluster.conf --node 3 --without 1"]
     await type_in(cluster, commands[0])
     await cluster.wait_leader(40)
+
+
+@case(60)
+async def status_prints_no_command_that_cannot_help(run):
+    cluster = (await Ledger.start(run, payments=1)).cluster
+    cluster.kill(1, 2, 3)
+    reboot(cluster, 1, 2, 3)
+    Path(cluster.data_dir(1), "ledger.kept-7").mkdir()
+    cluster.start(1)
+    first = await shown(cluster, 1, "the first status", bool)
+    await shown(cluster, 1, "the wait", lambda one: problems(one, "vote_withheld"))
+    assert ("proceed --config" in status(cluster, [1]).stdout,
+            list(problems(first, "ledger_preserved"))) == (False, [1])
 
 
 @case(30)
@@ -215,10 +227,11 @@ async def status_shows_two_histories_in_any_order_of_addresses(run):
     with contextlib.ExitStack() as stack:
         silent = [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
                   for _ in range(13)]
-        begin = time.monotonic()
-        done = status(cluster, [2], "--json",
-                      more=[*silent, cluster.nodes[1].client_port, cluster.nodes[3].client_port])
-        assert time.monotonic() - begin < slow(15), "the waits of 2 s must not add up"
+        ports = [*silent, cluster.nodes[1].client_port, cluster.nodes[3].client_port]
+        with run.within(1.5):
+            status(cluster, [2], "--json", "--timeout", "300", more=ports)
+        with run.within(15):  # the waits of 2 s must not add up
+            done = status(cluster, [2], "--json", more=ports)
         assert conflicts(done.stderr) == wanted, done
 
 
