@@ -286,7 +286,8 @@ static enum route_action not_allowed(struct session *session, const char *allow)
         .status = 405,
         .content_type = TEXT_PLAIN,
         .allow = allow,
-        .body = TEXT("this HTTP method is not allowed for this path\n"),
+        .body = TEXT(
+            "this HTTP method is not allowed for this path. JSON-RPC requests go to POST /v1\n"),
     };
     session_respond(session, &response);
     return ROUTE_ANSWERED;

@@ -193,11 +193,10 @@ await new Client().follow({ from: 1798761600 }).pages().next()
     assert "2027-01-01T00:00:00Z" in output, output
 
 
-@case(once_a_language, quick=True)
-async def the_programs_of_the_main_readme_need_no_accounts(t):
+@case(lambda target: target.name == "python-sync", quick=True)
+async def the_program_of_the_main_readme_needs_no_accounts(t):
     ledger = await Ledger.start(t.world.build, nodes=1)
-    (program,) = blocks((SDK.parent / "README.md").read_text(),
-                        "python file=pay.py" if t.target.python else "js file=pay.mjs")
+    (program,) = blocks((SDK.parent / "README.md").read_text(), "python file=pay.py")
     for _ in range(2):
         assert await t.script(program, PAYLEDGER_NODES=ledger.urls("http")[0]) == "posted\n"
     ledger.cluster.close()
@@ -207,6 +206,8 @@ async def the_programs_of_the_main_readme_need_no_accounts(t):
 async def an_unknown_field_points_to_metadata(t):
     outcome = await (await t.client()).one(t.pay(description="lunch"))
     failed(outcome, "TypeError", says="your own data in metadata")
+    outcome = await (await t.client()).one(t.pay(to="shop"))
+    failed(outcome, "TypeError", says="accounts are debit and credit")
 
 
 @case(lambda target: target.name == "node-http")

@@ -37,6 +37,8 @@ async def mistyped_methods_and_fields(run):
         "colour: unknown field; put your own data in `metadata`"
     for params in ({"from": "a"}, {"to": "b"}, {"id": new_id(), "legs": [{"from": "a"}]}):
         assert error_of(cluster, "payment.create", params)[1].endswith("to that in `credit`")
+    status, _, text = cluster.http(1, "POST", "/", "{}")
+    assert status == 405 and b"/v1" in text, text
     assert "metadata" not in usage_error(cluster, "pay", "--from", "a")
     assert "did you mean 'params'?" in error_of(cluster, "account.get", {}, member="param")[1]
     assert "go in `params`" in error_of(cluster, "account.get", "shop", member="account")[1]

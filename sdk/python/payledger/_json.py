@@ -56,7 +56,10 @@ def takes_metadata(method: Method) -> Method:
             return method(*arguments, **fields)
         except TypeError as error:
             if "unexpected keyword argument" in str(error):
-                error.args = (f"{error} (put your own data in metadata)",)
+                is_side = any(f"'{name}'" in str(error) for name in ("from", "from_", "to"))
+                hint = ("a payment's accounts are debit and credit" if is_side
+                        else "put your own data in metadata")
+                error.args = (f"{error} ({hint})",)
             raise
     return cast(Method, explained)
 

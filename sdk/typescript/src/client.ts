@@ -170,7 +170,10 @@ export class BaseClient extends Api {
     const { required, allowed } = WRAPPERS[name]
     for (const field of Object.keys(fields)) {
       if (!allowed.includes(field) && fields[field] !== undefined) {
-        const hint = allowed.includes('metadata') ? '. Put your own data in metadata' : ''
+        const isSide = (field === 'from' || field === 'to') && allowed.includes('debit')
+        const hint = isSide
+          ? ". A payment's accounts are debit and credit"
+          : allowed.includes('metadata') ? '. Put your own data in metadata' : ''
         throw new TypeError(`${name} has no field ${field}; it takes ${allowed.join(', ')}${hint}`)
       }
     }
