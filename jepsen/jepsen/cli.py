@@ -8,7 +8,7 @@ import re
 import time
 
 from . import doctor as doctors, matrix as matrices, mutants as mutant_files
-from . import nemesis, paths, report as reports
+from . import demo, nemesis, paths, report as reports
 from . import runner, sandbox, store
 from .walk import batch as walks
 from .workloads import ALL as WORKLOADS
@@ -17,7 +17,7 @@ from .workloads import ALL as WORKLOADS
 def main(arguments):
     options = _parser().parse_args(arguments)
     commands = {"doctor": doctor, "test": test, "matrix": matrix, "mutants": mutants,
-                "check": check, "soak": soak, "walk": walk}
+                "check": check, "soak": soak, "walk": walk, "demo": demonstrate}
     if options.command != "check":  # it needs no namespaces
         if not sandbox.inside():
             return sandbox.enter(arguments)
@@ -39,6 +39,9 @@ def _parser():
         "ledger model of its own. Output: jepsen/store/.")
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("doctor", help="probe every injector")
+    demo_parser = commands.add_parser("demo", help="a minute of kills and partitions, explained")
+    demo_parser.add_argument("--seed", type=int)
+    demo_parser.add_argument("--build", default=paths.BUILD, help="directory of the binaries")
     test_parser = commands.add_parser("test", help="one run")
     test_parser.add_argument("-w", "--workload", default="transfer", choices=list(WORKLOADS))
     test_parser.add_argument("-n", "--nemesis", default="none",
@@ -146,6 +149,11 @@ def test(options):
     directory, results = runner.run(run)
     show(directory, results)
     return close([results["valid"] is True])
+
+
+def demonstrate(options):
+    check_binaries(options.build)
+    return demo.run(options.build, seed_of(options), say)
 
 
 def matrix(options):

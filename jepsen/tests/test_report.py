@@ -11,10 +11,19 @@ import unittest
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.dirname(HERE), HERE]
 
-from jepsen import faults, matrix, report, totals  # noqa: E402
+from jepsen import demo, faults, matrix, report, totals  # noqa: E402
 from jepsen.operations import load  # noqa: E402
 from synthetic import Synthetic  # noqa: E402
 from test_checkers import old_read  # noqa: E402
+
+
+class Verdicts(unittest.TestCase):
+    def test_only_a_valid_run_passes(self):
+        row = {"effective_windows": 5, "acknowledged": 9, "first_error": "lost"}
+        for valid, slow, start in ((True, False, "PASSED"), (False, False, "FAILED: lost"),
+                                   (False, True, "TOO SLOW"), ("unknown", False, "NO VERDICT")):
+            results = {"valid": valid, "summary": {**row, "only_slow": slow}}
+            self.assertRegex(demo.verdict(results), f"^{start}")
 
 
 class Reports(unittest.TestCase):
