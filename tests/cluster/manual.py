@@ -5,8 +5,8 @@ In a reply, "..." stands for any value. A member "...": "..." allows more member
 element "..." allows more elements. In a request, "<name>" is that member of the previous result.
 
 "console" has shell commands after "$ ", each followed by its output. A line "..." stands for any
-lines. Ids, times, keys and spacing are not compared. A command without output must succeed. With
-PAYLEDGER_DOCS_UPDATE=1, output that differs is written into the page.
+lines, and "..." in a line for any text. Ids, times, keys and spacing are not compared. A command
+without output must succeed. With PAYLEDGER_DOCS_UPDATE=1, output that differs replaces the page's.
 
 "pycon" has a Python session. All such blocks of a page run as one doctest, in the place of the
 first. In an output, "..." stands for any text.
@@ -79,8 +79,8 @@ def described_fault(document, request, reply):
 def same_output(shown, got):
     def lines(text):
         return [" ".join(VARYING.sub("*", line).split()) + "\n" for line in text.splitlines()]
-    pattern = "".join(r"(?:.*\n)*" if line == ANY + "\n" else re.escape(line)
-                      for line in lines(shown))
+    pattern = "".join(r"(?:.*\n)*" if line == ANY + "\n" else
+                      ".*".join(map(re.escape, line.split(ANY))) for line in lines(shown))
     return re.fullmatch(pattern, "".join(lines(got))) is not None
 
 
@@ -92,7 +92,7 @@ class Shell:
         self.addresses = {f"127.0.0.1:{DOCUMENTED_PORT + at}": f"127.0.0.1:{port}"
                           for at, port in enumerate(ports)}
         self.env = {"HOME": directory, "PATH": path, "LANG": "C.UTF-8", **inherited(),
-                    "PAYLEDGER_NODES": ",".join(self.addresses.values())}
+                    "PAYLEDGER_NODES": ",".join(list(self.addresses.values())[:3])}
         Path(directory, ".variables").touch()
 
     async def run(self, command):

@@ -1,10 +1,8 @@
 """The examples of the manual are true: each page is replayed as manual.py describes."""
-import asyncio
 import json
 import os
 import re
 import shlex
-import subprocess
 from pathlib import Path
 
 from cluster_script import Script
@@ -38,33 +36,26 @@ def source_tree(run):
     (top / "scripts").mkdir(parents=True)
     (top / "build").mkdir()
     (top / "build/release").symlink_to(os.path.abspath(run.build))
-    options = ["--dir", script.dir, "--build", "build/release",
+    options = ["--build", "build/release",
                *(str(word) for option in script.ports.items() for word in option)]
     (top / "scripts/cluster").write_text(
-        f'#!/bin/sh\nexec {shlex.quote(TREE)}/scripts/cluster "$@" {shlex.join(options)}\n')
+        '#!/bin/sh\ncase "$*" in *"--nodes 5"*) five=/cluster5 ;; esac\n'
+        f'exec {shlex.quote(TREE)}/scripts/cluster "$@" {shlex.join(options)} '
+        f'--dir {shlex.quote(script.dir)}$five\n')
     (top / "scripts/cluster").chmod(0o700)
     first = script.ports["--client-port"]
-    return Shell(str(top), range(first, first + 3), os.environ["PATH"])
-
-
-async def install_libraries(shell):
-    """Makes both client libraries importable. sdk/test checks their real installation."""
-    status, output = await shell.run(
-        f"top={shlex.quote(TREE)}; PYTHONPATH=$top/sdk/python; mkdir node_modules && "
-        'ln -s "$top/sdk/typescript" node_modules/payledger')
-    assert status == 0, output
-    await asyncio.to_thread(subprocess.run, [f"{TREE}/sdk/prepare"], check=True)
+    return Shell(str(top), range(first, first + 5), os.environ["PATH"])
 
 
 async def replay_in_source_tree(run, *pages, libraries=False):
     shell = source_tree(run)
-    if libraries:
-        await install_libraries(shell)
+    if libraries:  # sdk/test checks the real installation
+        shell.env["PYTHONPATH"] = f"{TREE}/sdk/python"
     try:
         for page in pages:
             assert await replay(page, shell) > 0, f"{page} has no examples"
     finally:
-        await shell.run("scripts/cluster down")
+        await shell.run("scripts/cluster down; scripts/cluster down --nodes 5")
 
 
 @case(60)

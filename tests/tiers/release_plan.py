@@ -191,7 +191,7 @@ def roots() -> Iterator[Piece]:
         yield plan.listed(f"cluster-{under}", f"tests/cluster/run --jobs 4 --under {under}",
                           "tests/cluster/confined.txt", PROGRAMS)
     for version in (12, 13):
-        for step in ("readme", "packages"):
+        for step in ("readme", "faults", "packages"):
             yield Piece(f"roots-{version}-{step}", f"tests/roots/run {version} {step}", seconds=360)
 
 
