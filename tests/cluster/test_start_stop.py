@@ -471,7 +471,9 @@ async def the_script_takes_no_other_cluster_for_its_own(run):
     try:
         check_status(script("up", "--nodes", 5, *sum(ports.items(), ())), 0)
         for verb, status in (("down", 0), ("up", 1), ("status", 1)):
-            check_status(script(verb), status, "scripts/cluster down --nodes 5")
+            check_status(script(verb), status, "scripts/cluster down --nodes 5", "another program")
+        check_status(script("up", "--dir", "d", "--client-port", free_ports(3)[0], "--peer-port",
+                            ports["--peer-port"]), 1, f"uses 127.0.0.1:{ports['--peer-port']}")
         # This key skips the early check, like a cluster that starts at the same moment.
         tree.node_lines[1] = f'client_listen = "127.0.0.1:{tree.nodes[1].client_port}"'
         tree.write_config()
@@ -479,6 +481,7 @@ async def the_script_takes_no_other_cluster_for_its_own(run):
         script("down")
         assert "stopped 5 nodes" in script("down", "--nodes", 5).stdout
         assert "Demo: two payments" in script("up").stdout
+        check_status(script("up"), 0)  # the logs still have the earlier failure
     finally:
         script("down", "--nodes", 5)
         last = script("down")
