@@ -208,7 +208,7 @@ class _Run:
             due += rng.expovariate(self.options.rate)
         self.pool.drop_all()
         await self.pool.idle(CLIENT_TIMEOUT_S + 1)
-        self.say(f"offered {self.offered}, not taken {self.pool.shed}")
+        self.say(f"{self.offered} requests were due; busy clients skipped {self.pool.shed}")
 
     async def _heal(self):
         self._phase("heal")
@@ -218,7 +218,8 @@ class _Run:
             if time.monotonic() > begin + HEAL_MIN_S and self.cluster.equal() \
                     and await self.cluster.wait_ready(0.1):
                 break
-        self.say(f"healed for {time.monotonic() - begin:.1f} s; equal: {self.cluster.equal()}")
+        self.say(f"healed for {time.monotonic() - begin:.1f} s; the nodes' ledgers "
+                 f"{'are equal' if self.cluster.equal() else 'differ'}")
 
     async def _final(self):
         self._phase("final")
@@ -230,7 +231,7 @@ class _Run:
             if record["type"] == "ok" and "error" in record:
                 absent.append((ask.value["id"], record["node"]))
         left = await self.pool.settle(reads, FINAL_S, seen)
-        self.say(f"{len(reads) - len(left)} of {len(reads)} payments read in "
+        self.say(f"{len(reads) - len(left)} of {len(reads)} attempted payments looked up in "
                  f"{time.monotonic() - begin:.1f} s")
         seqs = [0]
         # Who refuses to go on is not asked; vacuity.py says whether that was right.

@@ -50,8 +50,12 @@ class Tree:
     """The files that git does not ignore, committed or not, at one moment."""
 
     def __init__(self, top: Path) -> None:
-        listed = subprocess.check_output(
-            ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=top)
+        try:
+            listed = subprocess.check_output(
+                ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=top)
+        except (FileNotFoundError, subprocess.CalledProcessError):
+            raise OSError(f"git cannot list the files of {top}: install git, and use a "
+                          "clone") from None
         self.files = {
             path: (os.access(top / path, os.X_OK),
                    hashlib.sha256((top / path).read_bytes()).hexdigest())

@@ -193,6 +193,7 @@ class MissingTools(unittest.TestCase):
         Path(folder, "sitecustomize.py").write_text("import sys\nsys.modules['websockets'] = None")
         for command, variable, remedy in (
                 ("scripts/lint", "PATH", "install-deps"), ("scripts/lint", "GIT_DIR", "a clone"),
+                ("scripts/test --release --status", "GIT_DIR", "a clone"),
                 ("scripts/test --release --status", "PYTHONPATH", "install-deps")):
             with self.subTest(variable):
                 done = subprocess.run(command.split(), cwd=TOP, capture_output=True, text=True,
