@@ -106,8 +106,9 @@ class Prepaid:
     def renew_plan(self, customer: str, year: int, month: int, cents: int) -> None:
         """Call it when the month's subscription is paid. The credit ends with the month.
 
-        A second call for a month counts as a retry, and gives no credit. Book an upgrade, or a
-        payment after a chargeback, with `sell_pack` under the id of its own charge.
+        A second call for a month gives no credit: it counts as a retry, or is refused if its
+        amount differs. Book an upgrade, or a payment after a chargeback, with `sell_pack` under
+        the id of its own charge.
         """
         self._sell("plan", customer, f"{year}-{month:02}", cents,
                    datetime(year, month, 2, tzinfo=ZONE))
