@@ -471,4 +471,6 @@ def _command(node, verb):
 
 
 def _limits():
-    resource.setrlimit(resource.RLIMIT_CORE, (CORE_BYTES_MAX, CORE_BYTES_MAX))
+    # sudo can set the hard limit to 0, and root in a container may not raise it.
+    with contextlib.suppress(ValueError):
+        resource.setrlimit(resource.RLIMIT_CORE, (CORE_BYTES_MAX, CORE_BYTES_MAX))

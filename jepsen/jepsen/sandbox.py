@@ -87,6 +87,7 @@ def prepare():
     """Inside: what the fresh namespaces lack."""
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(255))
+    os.environ["no_proxy"] = "*"  # websockets 15 would use a proxy that is unreachable from here
     subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/run"], check=True)
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
