@@ -71,7 +71,7 @@ async def the_installed_manual_has_its_links_and_examples(run):
         assert os.access(manual / "examples/pay.py", os.X_OK)
         *findings, summary = subprocess.run([Path(TREE, "tests/tidy/links"), manual], text=True,
                                             capture_output=True, check=False).stdout.splitlines()
-        for_contributors = re.compile(r"/(jepsen/README.md|sdk/README.md|base/limits.h)[:#]")
+        for_contributors = re.compile(r"[/ ](jepsen/README.md|sdk/README.md|base/limits.h)[:#]")
         assert int(summary.split()[0]) > 100, summary
         assert not [line for line in findings if not for_contributors.search(line)], findings
 
