@@ -9,6 +9,7 @@
 #include "base/system/log.h"
 #include "ledger/archive/replay.h"
 #include "ledger/model/level.h"
+#include "node/datadir/agreed_marker.h"
 #include "node/datadir/convert.h"
 #include "node/datadir/directory.h"
 #include "node/datadir/fault.h"
@@ -138,6 +139,25 @@ static enum status own_mark(const struct journal_replay *replay)
     return status == STATUS_OK ? datadir_copy_index_write(dir, target->index) : status;
 }
 
+static bool is_target(const struct journal_replay *replay, const struct position *position)
+{
+    return position->index == replay->target.index &&
+           digest_equal(&position->digest, &replay->target.digest);
+}
+
+/* download_accept stored an agreed target as the newest position. The log will now continue it. */
+static enum status agreed_base_advance(const struct journal_replay *replay)
+{
+    const int dir_fd = datadir_fd(replay->node->dir);
+    struct agreed_marker marker;
+    if (agreed_marker_read(dir_fd, &marker) != STATUS_OK || !is_target(replay, &marker.newest) ||
+        is_target(replay, &marker.base)) {
+        return STATUS_OK;
+    }
+    marker.base = marker.newest;
+    return agreed_marker_write(dir_fd, &marker);
+}
+
 /*
  * An earlier release, or a copy of the directory over an older one, can leave `replay` behind. The
  * node is then beyond the target, or needs a later state. A ledger that was given up says nothing.
@@ -171,6 +191,9 @@ static enum status target_open(struct journal_replay *replay, char why[REASON_BY
     }
     if (status == STATUS_OK && !replay->is_new && !is_stale(replay)) {
         status = own_mark(replay);
+    }
+    if (status == STATUS_OK) {
+        status = agreed_base_advance(replay);
     }
     if (status == STATUS_OK) {
         ledger_replay_detach(replay->ledger);

@@ -209,6 +209,55 @@ static void the_ledger_gets_the_missing_records_and_the_senders_position(void **
     expect_own(end);
 }
 
+static void accept_agreed(struct position position)
+{
+    reopen();
+    assert_int_equal(fetch(2, sender, position), DOWNLOAD_COMPLETE);
+    download.is_agreed = true;
+    assert_true(download_accept(&download));
+}
+
+static void expect_agreed(uint64_t base_seq, uint64_t newest_seq)
+{
+    struct agreed_marker marker;
+    check_ok(agreed_marker_read(datadir_fd(receiver->node.dir), &marker));
+    assert_int_equal(marker.base.seq, base_seq);
+    assert_int_equal(marker.newest.seq, newest_seq);
+}
+
+static void a_ledger_keeps_its_agreed_position_until_the_replay_starts(void **state)
+{
+    (void)state;
+    accept_agreed(positions[2]);
+    assert_int_equal(replay_run(UINT32_MAX), REPLAY_DONE);
+    expect_agreed(2, 2);
+
+    /* The process crashes just before it writes `replay`. */
+    accept_agreed(positions[RECORDS]);
+    check_ok(replay_marker_remove(datadir_fd(receiver->node.dir)));
+    expect_own(positions[2]);
+    expect_agreed(2, RECORDS);
+
+    /* The next sender is behind the last one. */
+    download_discard(&download);
+    accept_agreed(positions[4]);
+    assert_int_equal(replay_run(1), REPLAY_MORE);
+    expect_agreed(4, 4);
+    assert_int_equal(replay_run(UINT32_MAX), REPLAY_DONE);
+    expect_own(positions[4]);
+}
+
+static void a_replay_does_not_make_its_target_agreed(void **state)
+{
+    (void)state;
+    const int dir_fd = datadir_fd(receiver->node.dir);
+    check_ok(agreed_marker_write(dir_fd, &(struct agreed_marker){positions[1], strange}));
+    transfer(sender, positions[2]);
+    expect_agreed(1, RECORDS);
+    transfer(sender, positions[RECORDS]); /* the same index with another digest */
+    expect_agreed(1, RECORDS);
+}
+
 static void a_download_resumes_also_with_a_peer_that_is_behind(void **state)
 {
     (void)state;
@@ -401,6 +450,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_ledger_gets_the_missing_records_and_the_senders_position),
+        TEST(a_ledger_keeps_its_agreed_position_until_the_replay_starts),
+        TEST(a_replay_does_not_make_its_target_agreed),
         TEST(a_download_resumes_also_with_a_peer_that_is_behind),
         TEST(wrong_data_is_rejected_and_changes_nothing),
         TEST(a_ledger_has_diverged_only_after_every_peer_was_heard),
