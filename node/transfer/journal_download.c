@@ -398,9 +398,8 @@ bool download_accept(struct download *download)
     assert(download->own_is_sound || download->base.seq == 0);
     enum status status = need_lower(node->dir, target);
     if (status == STATUS_OK && target->index >= download->agreed.base.index) {
-        /* If `replay` is never written, a sound ledger runs on, and needs its agreed position. */
-        const struct agreed_marker marker = {
-            .base = download->own_is_sound ? download->agreed.base : *target, .newest = *target};
+        /* The ledger may never reach the target, so only the replay's end advances the base. */
+        const struct agreed_marker marker = {.base = download->agreed.base, .newest = *target};
         status = download->is_agreed ? agreed_marker_write(datadir_fd(node->dir), &marker)
                                      : agreed_marker_remove(datadir_fd(node->dir));
     }

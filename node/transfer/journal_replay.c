@@ -139,25 +139,6 @@ static enum status own_mark(const struct journal_replay *replay)
     return status == STATUS_OK ? datadir_copy_index_write(dir, target->index) : status;
 }
 
-static bool is_target(const struct journal_replay *replay, const struct position *position)
-{
-    return position->index == replay->target.index &&
-           digest_equal(&position->digest, &replay->target.digest);
-}
-
-/* download_accept stored an agreed target as the newest position. The log will now continue it. */
-static enum status agreed_base_advance(const struct journal_replay *replay)
-{
-    const int dir_fd = datadir_fd(replay->node->dir);
-    struct agreed_marker marker;
-    if (agreed_marker_read(dir_fd, &marker) != STATUS_OK || !is_target(replay, &marker.newest) ||
-        is_target(replay, &marker.base)) {
-        return STATUS_OK;
-    }
-    marker.base = marker.newest;
-    return agreed_marker_write(dir_fd, &marker);
-}
-
 /*
  * An earlier release, or a copy of the directory over an older one, can leave `replay` behind. The
  * node is then beyond the target, or needs a later state. A ledger that was given up says nothing.
@@ -193,9 +174,6 @@ static enum status target_open(struct journal_replay *replay, char why[REASON_BY
         status = own_mark(replay);
     }
     if (status == STATUS_OK) {
-        status = agreed_base_advance(replay);
-    }
-    if (status == STATUS_OK) {
         ledger_replay_detach(replay->ledger);
         replay->seq = ledger_position(replay->ledger).seq;
         replay->next_file = journal_files_first(node);
@@ -227,6 +205,20 @@ static void files_remove(const struct journal_replay *replay, uint64_t first)
     }
 }
 
+/* If download_accept stored the target as agreed, makes it the position that the log continues. */
+static enum status agreed_base_advance(const struct journal_replay *replay)
+{
+    const int dir_fd = datadir_fd(replay->node->dir);
+    struct agreed_marker marker;
+    if (agreed_marker_read(dir_fd, &marker) != STATUS_OK ||
+        marker.newest.index != replay->target.index ||
+        !digest_equal(&marker.newest.digest, &replay->target.digest)) {
+        return STATUS_OK;
+    }
+    marker.base = marker.newest;
+    return agreed_marker_write(dir_fd, &marker);
+}
+
 static enum status files_replay(struct journal_replay *replay, char why[REASON_BYTES])
 {
     struct ledger *ledger = replay->ledger;
@@ -256,7 +248,7 @@ static enum status files_replay(struct journal_replay *replay, char why[REASON_B
     metric_add(&replay->node->metrics, METRIC_TRANSFER_RECORDS, (int64_t)(seq - replay->seq));
     replay->seq = seq;
     files_remove(replay, first);
-    return STATUS_OK;
+    return seq < end.seq ? STATUS_OK : agreed_base_advance(replay);
 }
 
 void journal_replay_install(struct journal_replay *replay, bool own_is_readable)

@@ -209,9 +209,9 @@ static void the_ledger_gets_the_missing_records_and_the_senders_position(void **
     expect_own(end);
 }
 
-static void accept_agreed(struct position position)
+static void accept_agreed(struct download_options options, struct position position)
 {
-    reopen();
+    reopen_with(options);
     assert_int_equal(fetch(2, sender, position), DOWNLOAD_COMPLETE);
     download.is_agreed = true;
     assert_true(download_accept(&download));
@@ -225,26 +225,38 @@ static void expect_agreed(uint64_t base_seq, uint64_t newest_seq)
     assert_int_equal(marker.newest.seq, newest_seq);
 }
 
-static void a_ledger_keeps_its_agreed_position_until_the_replay_starts(void **state)
+static void interrupted_transfer_check(struct download_options options)
 {
-    (void)state;
-    accept_agreed(positions[2]);
+    accept_agreed(options, positions[2]);
     assert_int_equal(replay_run(UINT32_MAX), REPLAY_DONE);
     expect_agreed(2, 2);
 
     /* The process crashes just before it writes `replay`. */
-    accept_agreed(positions[RECORDS]);
+    accept_agreed(options, positions[RECORDS]);
     check_ok(replay_marker_remove(datadir_fd(receiver->node.dir)));
     expect_own(positions[2]);
     expect_agreed(2, RECORDS);
 
-    /* The next sender is behind the last one. */
+    /* The next sender is behind the last one, and the replay is interrupted too. */
     download_discard(&download);
-    accept_agreed(positions[4]);
-    assert_int_equal(replay_run(1), REPLAY_MORE);
-    expect_agreed(4, 4);
+    accept_agreed(options, positions[4]);
+    assert_int_equal(replay_run(2), REPLAY_MORE);
+    expect_agreed(2, 4);
     assert_int_equal(replay_run(UINT32_MAX), REPLAY_DONE);
     expect_own(positions[4]);
+    expect_agreed(4, 4);
+}
+
+static void a_lagging_node_keeps_its_agreed_position_until_the_replay_ends(void **state)
+{
+    (void)state;
+    interrupted_transfer_check((struct download_options){.wanted.index = 1, .offered = true});
+}
+
+static void a_corrupt_node_keeps_its_agreed_position_until_the_replay_ends(void **state)
+{
+    (void)state;
+    interrupted_transfer_check((struct download_options){0});
 }
 
 static void a_replay_does_not_make_its_target_agreed(void **state)
@@ -450,7 +462,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_ledger_gets_the_missing_records_and_the_senders_position),
-        TEST(a_ledger_keeps_its_agreed_position_until_the_replay_starts),
+        TEST(a_lagging_node_keeps_its_agreed_position_until_the_replay_ends),
+        TEST(a_corrupt_node_keeps_its_agreed_position_until_the_replay_ends),
         TEST(a_replay_does_not_make_its_target_agreed),
         TEST(a_download_resumes_also_with_a_peer_that_is_behind),
         TEST(wrong_data_is_rejected_and_changes_nothing),
