@@ -140,7 +140,7 @@ async def a_preserved_ledger_is_reported_until_it_is_moved_away(run):
     cluster.start()
     for number in cluster.nodes:
         await shown(cluster, number, "the notice and no error", lambda one: (
-            list(problems(one, "ledger_preserved")) == [1] and one["spare"] == 1
+            list(problems(one, "ledger_preserved")) == [1] and one["spare"] == 1 and one["ready"]
             and all(problem["severity"] == "notice" for problem in one["problems"])))
         done = status(cluster, [number])
         assert done.returncode == 0, done
