@@ -28,9 +28,9 @@ static bool answer_one(void *data, uint64_t number, const struct reply *reply)
     return number < asked->refused_from;
 }
 
-static enum call_end run(uint16_t port, struct asked *asked)
+static enum call_end run(uint16_t port, uint32_t timeout_ms, struct asked *asked)
 {
-    struct client_options client = {.nodes_count = 1, .timeout_ms = 300};
+    struct client_options client = {.nodes_count = 1, .timeout_ms = timeout_ms};
     struct caller *caller = NULL;
     char error[256];
     (void)snprintf(client.nodes[0].host, sizeof(client.nodes[0].host), "127.0.0.1");
@@ -54,7 +54,7 @@ static void test_each_is_answered_once(void **state)
     struct asked asked = {.refused_from = COUNT};
     atomic_store(&rig->node.finds, true);
     rig_start(rig);
-    assert_int_equal(run(rig->port, &asked), CALL_DONE);
+    assert_int_equal(run(rig->port, CLIENT_TIMEOUT_MS, &asked), CALL_DONE);
     for (int i = 0; i < COUNT; i++) {
         assert_int_equal(asked.answers[i], 1);
     }
@@ -68,7 +68,7 @@ static void test_no_more_arrays_than_wanted(void **state)
     struct asked asked = {.refused_from = ENVELOPES_MAX};
     atomic_store(&rig->node.finds, true);
     rig_start(rig);
-    assert_int_equal(run(rig->port, &asked), CALL_DONE);
+    assert_int_equal(run(rig->port, CLIENT_TIMEOUT_MS, &asked), CALL_DONE);
     assert_int_equal(asked.answers[2 * ENVELOPES_MAX - 1], 1);
     assert_int_equal(asked.answers[2 * ENVELOPES_MAX], 0);
     rig_close(rig);
@@ -95,7 +95,7 @@ static void test_what_is_refused_for_now_is_asked_again(void **state)
     atomic_store(&rig->node.code, CODE_NO_LEADER);
     rig_start(rig);
     assert_int_equal(pthread_create(&thread, NULL, recover, &rig->node), 0);
-    assert_int_equal(run(rig->port, &asked), CALL_DONE);
+    assert_int_equal(run(rig->port, CLIENT_TIMEOUT_MS, &asked), CALL_DONE);
     assert_int_equal(pthread_join(thread, NULL), 0);
     assert_int_equal(asked.answers[0], 1);
     assert_int_equal(asked.answers[COUNT - 1], 1);
@@ -106,7 +106,7 @@ static void test_nobody_there(void **state)
 {
     (void)state;
     struct asked asked = {.refused_from = COUNT};
-    assert_int_equal(run(1, &asked), CALL_UNREACHABLE);
+    assert_int_equal(run(1, 300, &asked), CALL_UNREACHABLE);
     assert_int_equal(asked.answers[0], 0);
 }
 
