@@ -482,7 +482,7 @@ static enum verdict judge_read_error(const struct attempt *attempt, const struct
     const struct operation *operation = attempt->operation;
     const bool takes_any_state = operation->mode == READ_STALE ||
                                  (operation->mode == READ_MIN_SEQ && operation->min_seq == 0);
-    if (attempt->before_users && takes_any_state && text_equal(reply->code, TEXT("key_unknown"))) {
+    if (attempt->before_user && takes_any_state && text_equal(reply->code, TEXT("key_unknown"))) {
         return VERDICT_DEFINITE;
     }
     if (!reply->retryable) {

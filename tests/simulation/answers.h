@@ -55,7 +55,7 @@ struct attempt {
     uint32_t life;
     bool open;
     bool asks;             /* payment.get instead of sending it again */
-    bool before_users;     /* the node had no user yet, so a real gateway would delay the login */
+    bool before_user;      /* the node lacked the user, so a real gateway would delay the login */
     uint64_t acknowledged; /* highest seq that any client had been told of when it was sent */
 };
 

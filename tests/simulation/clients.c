@@ -311,8 +311,10 @@ static void attempt_send(struct operation *operation, struct process *process)
                                 .acknowledged = answers_acknowledged()};
     attempt->asks =
         operation->kind == OPERATION_PAYMENT && operation->tries > 0 && dice_chance(&dice, 30);
-    attempt->before_users =
-        process_serves(process) && ledger_access(process->node->ledger).changed_seq == 0;
+    struct user user;
+    attempt->before_user =
+        operation->sender.user != 0 && process_serves(process) &&
+        ledger_user(process->node->ledger, operation->sender.user, &user) == STATUS_NOT_FOUND;
     operation->tries++;
     operation->open++;
     figures.attempts++;
