@@ -189,8 +189,10 @@ static bool meets_freeze(const struct model_books *books, const struct model_pay
     if (model_is_chosen(payment, side)) {
         return model_fresh(payment, side / 2) > 0;
     }
+    /* This includes a raise that changes nothing, which only the gateway rejects. */
+    const bool raises_credit = payment->use_expiring && payment->follows == FIELD_RAISE;
     return (payment->forced >> index & 1) == 0 &&
-           (cost_of(books, payment, index) > 0 || payment->extend_seconds != 0);
+           (cost_of(books, payment, index) > 0 || payment->extend_seconds != 0 || raises_credit);
 }
 
 /* Money may come into a frozen account, and pass through it; in all it may not have less. */
