@@ -36,7 +36,7 @@ enum status ledger_recall(struct ledger *ledger, uint64_t seq, recall_use use, v
     }
     struct record record;
     struct command command;
-    status = store_command(txn, seq, &record, &command);
+    status = read_any_command(txn, &ledger->written, seq, &record, &command);
     if (status == STATUS_OK) {
         status = recall_names(txn, &command);
     }

@@ -65,6 +65,17 @@ enum status MUST_CHECK command_named(struct store_txn *txn, struct command *comm
 /* The same for a recorded command, where a missing name is STATUS_CORRUPT. */
 enum status MUST_CHECK recall_names(struct store_txn *txn, struct command *command);
 
+#define VOID_ACCOUNT_ID "payledger:void"
+
+/*
+ * Like store_command, for a record that may be an aborted item. No node checks those, so a faulty
+ * leader's may have numbers that were not yet given out. Such an account becomes VOID_ACCOUNT_ID,
+ * and such a currency is dropped. `position` is that of the transaction.
+ */
+enum status MUST_CHECK read_any_command(struct store_txn *txn, const struct position *position,
+                                        uint64_t seq, struct record *record,
+                                        struct command *command);
+
 /* Views of values in memory; their texts point into these. */
 void account_shown_of(const struct account *account, const struct currency *currency,
                       struct account_shown *view);

@@ -236,8 +236,8 @@ static void happened_take(struct run *run, struct happened *happened, struct eve
 static enum status event_look(struct run *run, uint64_t seq, struct event_cursor *last)
 {
     struct happened happened;
-    const enum status status =
-        store_referred(store_command(run->txn, seq, &happened.record, &happened.command));
+    const enum status status = store_referred(
+        read_any_command(run->txn, run->position, seq, &happened.record, &happened.command));
     if (status != STATUS_OK) {
         return status;
     }
@@ -283,6 +283,7 @@ static bool names_find(const struct run *run, struct happened *happened)
     const uint64_t known = run->position->accounts_count;
     struct payment *payment = &happened->command.payment;
     const bool is_payment = happened->command.kind == COMMAND_PAYMENT;
+    const enum code code = happened->record.decision.code;
     for (uint32_t i = 0; i < happened->parties_count; i++) {
         struct party *party = &happened->parties[i];
         uint8_t size = 0;
@@ -291,8 +292,8 @@ static bool names_find(const struct run *run, struct happened *happened)
             continue;
         }
         if (!tail_account(run->tail, party->number, happened->ids[i], &size, &currency) ||
-            happened->record.decision.code == CODE_CURRENCY_MISMATCH) {
-            return false;
+            code == CODE_CURRENCY_MISMATCH || code == CODE_BATCH_ABORTED) {
+            return false; /* these two need the account's row */
         }
         party->id = (struct text){.data = happened->ids[i], .size = size};
         *party_ref(happened, party) = (struct ref){.text = party->id};

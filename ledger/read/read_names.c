@@ -2,6 +2,7 @@
 #include "ledger/read/read.h"
 
 #include "ledger/model/commands.h"
+#include "ledger/model/record.h"
 
 static enum status field_named(struct store_txn *txn, const struct field_spec *field, void *object)
 {
@@ -62,4 +63,51 @@ enum status command_named(struct store_txn *txn, struct command *command)
 enum status recall_names(struct store_txn *txn, struct command *command)
 {
     return store_referred(command_named(txn, command));
+}
+
+static enum status void_account_rename(struct store_txn *txn, const struct position *position,
+                                       uint64_t seq, struct ref *ref)
+{
+    struct account account = {.seq = UINT64_MAX};
+    const enum status status = ref->number != 0 && ref->number <= position->accounts_count
+                                   ? store_account(txn, ref->number, &account)
+                                   : STATUS_OK;
+    if (status == STATUS_OK && ref->number != 0 && account.seq > seq) {
+        *ref = (struct ref){.text = TEXT(VOID_ACCOUNT_ID)};
+    }
+    return store_referred(status);
+}
+
+static enum status void_currency_drop(struct store_txn *txn, const struct position *position,
+                                      uint64_t seq, struct ref *ref)
+{
+    struct currency currency = {.seq = UINT64_MAX};
+    const enum status status = ref->number != 0 && ref->number <= position->currencies_count
+                                   ? store_currency(txn, (uint32_t)ref->number, &currency)
+                                   : STATUS_OK;
+    if (status == STATUS_OK && ref->number != 0 && currency.seq > seq) {
+        *ref = (struct ref){0};
+    }
+    return store_referred(status);
+}
+
+enum status read_any_command(struct store_txn *txn, const struct position *position, uint64_t seq,
+                             struct record *record, struct command *command)
+{
+    enum status status = store_command(txn, seq, record, command);
+    if (status != STATUS_OK || command->kind != COMMAND_PAYMENT ||
+        record->decision.code != CODE_BATCH_ABORTED) {
+        return status;
+    }
+    for (uint32_t i = 0; i < command->payment.legs_count && status == STATUS_OK; i++) {
+        struct leg *leg = &command->payment.legs[i];
+        status = void_account_rename(txn, position, seq, &leg->debit);
+        if (status == STATUS_OK) {
+            status = void_account_rename(txn, position, seq, &leg->credit);
+        }
+        if (status == STATUS_OK) {
+            status = void_currency_drop(txn, position, seq, &leg->currency);
+        }
+    }
+    return status;
 }

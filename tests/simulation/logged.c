@@ -1,6 +1,7 @@
 #include "tests/simulation/logged.h"
 
 #include "base/check.h"
+#include "ledger/model/extras.h"
 #include "tests/simulation/agents.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/sent.h"
@@ -48,6 +49,23 @@ static int currency_of(const struct ref *ref)
         return opened.currency_of[ref->number];
     }
     return ref->text.size == 0 ? MODEL_NONE : sent_currency(ref->text);
+}
+
+void logged_unopened_rename(struct payment *payment)
+{
+    payment_as_asked(payment);
+    for (uint32_t i = 0; !payment_follows(payment) && i < payment->legs_count; i++) {
+        struct leg *leg = &payment->legs[i];
+        if (leg->debit.number > opened.accounts_count) {
+            leg->debit = sent_account(&payment->id, 2 * i);
+        }
+        if (leg->credit.number > opened.accounts_count) {
+            leg->credit = sent_account(&payment->id, 2 * i + 1);
+        }
+        if (leg->currency.number > opened.currencies_count) {
+            leg->currency = (struct ref){0};
+        }
+    }
 }
 
 struct model_payment *logged_payment(const struct payment *logged)

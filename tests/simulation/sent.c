@@ -69,6 +69,14 @@ const struct payment *sent_as_asked(const struct payment *logged)
     return &asked;
 }
 
+struct ref sent_account(const struct uuid *id, uint32_t side)
+{
+    const struct sent *sent = &all[payment_number(id)];
+    assert(side / 2 < sent->count);
+    const int account = side % 2 == 0 ? sent->debits[side / 2] : sent->credits[side / 2];
+    return (struct ref){.text = text_of(model_account_name(account))};
+}
+
 int sent_currency(struct text code)
 {
     for (int i = 0; i < MODEL_CURRENCIES; i++) {

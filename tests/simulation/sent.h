@@ -9,6 +9,8 @@ void sent_compare(const struct model_payment *payment);
 
 /* A payment of the log without what the leader decided; valid until the next call. */
 const struct payment *sent_as_asked(const struct payment *logged);
+/* The account that was sent for a side of a payment, by its name. */
+struct ref sent_account(const struct uuid *id, uint32_t side);
 /* Copies the fields of level 2 that belong to no leg. */
 void sent_extras_take(const struct payment *from, struct model_payment *payment);
 /* The model's number of its reference, or MODEL_NONE. */

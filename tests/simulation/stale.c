@@ -8,6 +8,7 @@
 #include "ledger/storage/store_internal.h"
 #include "node/recovery/recovery.h"
 #include "tests/simulation/operator.h"
+#include "tests/support/found.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -375,6 +376,31 @@ void stale_end(void)
 
 /* ---- the sound ledger ---------------------------------------------------------------------- */
 
+/* A node that cannot show an event takes its ledger for corrupt, and so would every other node. */
+static void events_read(uint64_t after)
+{
+    struct event_filter *const no_filter = NULL;
+    struct query query = {.kind = QUERY_EVENT_LIST,
+                          .limit = 1,
+                          .oldest_first = true,
+                          .from = {.kind = POINT_SEQ, .seq = after},
+                          .filters = &no_filter,
+                          .filters_count = 1};
+    struct buffer answer;
+    buffer_init(&answer, ANSWER_BYTES_MAX);
+    if (ledger_commit(stale.sound) != STATUS_OK || ledger_begin(stale.sound) != STATUS_OK) {
+        world_fail("the sound ledger was not written");
+    }
+    for (; query.from.seq < ledger_position(stale.sound).seq; query.from.seq++) {
+        buffer_clear(&answer);
+        if (found_scan(stale.sound, &query, &answer) != STATUS_OK) {
+            world_fail("a sound ledger cannot show the event after seq %llu",
+                       (unsigned long long)query.from.seq);
+        }
+    }
+    buffer_deinit(&answer);
+}
+
 void stale_apply(uint64_t index, const uint8_t *bytes, size_t size)
 {
     if (!stale.begun) {
@@ -382,6 +408,7 @@ void stale_apply(uint64_t index, const uint8_t *bytes, size_t size)
     }
     struct applied applied;
     struct list answered;
+    const uint64_t seq_before = ledger_position(stale.sound).seq;
     list_init(&answered);
     if (ledger_apply(stale.sound, index, bytes, size, &applied, &answered) != STATUS_OK) {
         world_fail("the entry at index %llu stops a sound ledger: %s", (unsigned long long)index,
@@ -390,9 +417,20 @@ void stale_apply(uint64_t index, const uint8_t *bytes, size_t size)
     if ((applied.different || applied.disputed) && stale.victim == NULL) {
         world_fail("the entry at index %llu is wrong without a fault", (unsigned long long)index);
     }
+    if (stale.victim != NULL) {
+        events_read(seq_before);
+    }
 }
 
 bool stale_is_void(uint64_t seq)
 {
     return stale.begun && void_newest(&stale.sound->store_view.view, seq - 1, seq) == seq;
+}
+
+bool stale_is_aborted(uint64_t seq)
+{
+    struct decision decision;
+    struct text form;
+    return stale.begun && state_record(&stale.sound->store_view.view, seq, &decision, &form) &&
+           decision.code == CODE_BATCH_ABORTED;
 }

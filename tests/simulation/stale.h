@@ -35,5 +35,7 @@ const char *stale_check(const struct process *process);
 /* Applies a new entry to a ledger that has no faults, which says what is void. */
 void stale_apply(uint64_t index, const uint8_t *bytes, size_t size);
 bool stale_is_void(uint64_t seq);
+/* Whether that ledger aborted the item at seq with its batch, and so did not judge it. */
+bool stale_is_aborted(uint64_t seq);
 
 #endif

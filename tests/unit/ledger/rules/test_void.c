@@ -1,10 +1,14 @@
 /* A leader whose ledger has lost a write, and a sound follower that applies its entries. */
+#include "ledger/archive/recall.h"
 #include "ledger/engine/internal.h"
 #include "ledger/model/level.h"
 #include "ledger/rules/void.h"
 #include "ledger/storage/store_internal.h"
 #include "tests/support/check.h"
+#include "tests/support/found.h"
 #include "tests/support/ledger_driver.h"
+
+#include <stdio.h>
 
 static struct driver leader;
 static struct driver follower;
@@ -239,6 +243,122 @@ static void numbers_after_a_void_account_reach_no_other_account(void **state)
     assert_true(is_void(8) && ledger_position(follower.ledger).accounts_count == 2);
 }
 
+enum { LEG_TEXT_BYTES = 64 };
+
+static void leg_describe(const struct leg *leg, char text[LEG_TEXT_BYTES])
+{
+    const struct text parts[] = {leg->debit.text, leg->credit.text, leg->currency.text};
+    size_t size = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(parts) && parts[i].size > 0; i++) {
+        size += (size_t)snprintf(text + size, LEG_TEXT_BYTES - size, "%s%.*s", i > 0 ? " " : "",
+                                 (int)parts[i].size, parts[i].data);
+    }
+}
+
+/* The leg that a subscriber of the follower sees in the aborted item at seq; "" for no event. */
+static void expect_event(uint64_t seq, const char *expected)
+{
+    struct event_filter *const no_filter = NULL;
+    const struct query query = {.kind = QUERY_EVENT_LIST,
+                                .limit = 1,
+                                .oldest_first = true,
+                                .live = true,
+                                .from = {.kind = POINT_SEQ, .seq = seq - 1},
+                                .until_seq = SEQ_MAX,
+                                .filters = &no_filter,
+                                .filters_count = 1};
+    struct buffer answer;
+    struct answer_head head;
+    struct event_shown event;
+    char shown[LEG_TEXT_BYTES] = "";
+    buffer_init(&answer, ANSWER_BYTES_MAX);
+    check_ok(found_scan(follower.ledger, &query, &answer));
+    struct reader reader = reader_of(answer.data, answer.size);
+    check_ok(answer_head_read(&reader, &head));
+    if (head.count > 0) {
+        check_ok(event_shown_read(&reader, &event));
+        assert_true(event.seq == seq && event.code == CODE_BATCH_ABORTED);
+        leg_describe(&event.payment.payment.legs[0], shown);
+    }
+    assert_string_equal(shown, expected);
+    buffer_deinit(&answer);
+}
+
+static void recalled_describe(void *text, const struct decision *decision,
+                              const struct command *command)
+{
+    assert_int_equal(decision->code, CODE_BATCH_ABORTED);
+    leg_describe(&command->payment.legs[0], text);
+}
+
+/* Takes three seqs. No node judges the last two items. */
+static void batch_abort(uint64_t refused_id, struct command last)
+{
+    const struct command batch[] = {make_payment(refused_id, "bank", "nobody", 1),
+                                    make_payment(3, "bank", "nobody", 1), last};
+    assert_int_equal(run_all(REQUEST_ATOMIC, batch, 3), CODE_ACCOUNT_NOT_FOUND);
+}
+
+/* `item` has the number of the object from `repeated`, which `later` gives to another object. */
+static void aborted_item_check(struct command repeated, struct command item, struct command later,
+                               const char *expected)
+{
+    char recalled[LEG_TEXT_BYTES] = "";
+    assert_int_equal(run(repeated), CODE_OK);
+    batch_abort(10, item);
+    assert_true(is_void(5) && !is_void(8));
+    check_ok(ledger_commit(follower.ledger));
+    expect_event(7, "bank nobody EUR");
+    expect_event(8, expected);
+    check_ok(ledger_recall(follower.ledger, 8, recalled_describe, recalled));
+    assert_string_equal(recalled, expected);
+
+    batch_abort(11, item);
+    driver_lead(&follower);
+    assert_int_equal(driver_do(&follower, &later, NULL), CODE_OK);
+    expect_event(11, ""); /* until it is written */
+    check_ok(ledger_commit(follower.ledger));
+    expect_event(11, expected);
+    expect_event(8, expected);
+}
+
+static void an_aborted_item_to_a_void_account_is_readable(void **state)
+{
+    (void)state;
+    lose(TABLE_ACCOUNT_IDS, "alice", 5);
+    aborted_item_check(make_account("alice", "EUR", false, 0), make_payment(4, "bank", "alice", 1),
+                       make_account("carol", "EUR", false, 0), "bank payledger:void EUR");
+}
+
+static void an_aborted_item_from_a_void_account_is_readable(void **state)
+{
+    (void)state;
+    lose(TABLE_ACCOUNT_IDS, "alice", 5);
+    aborted_item_check(make_account("alice", "EUR", false, 0), make_payment(4, "alice", "bank", 1),
+                       make_account("carol", "EUR", false, 0), "payledger:void bank");
+}
+
+static void an_aborted_item_in_a_void_currency_is_readable(void **state)
+{
+    (void)state;
+    struct command item = make_payment(4, "bank", "alice", 1);
+    item.payment.legs[0].currency.text = TEXT("EUR");
+    lose(TABLE_CURRENCY_CODES, "EUR", 3);
+    aborted_item_check(make_currency("EUR", 2), item, make_currency("USD", 2), "bank alice EUR");
+}
+
+/* The leader copies the legs of the original into a refund. */
+static void an_aborted_refund_from_a_void_account_is_readable(void **state)
+{
+    (void)state;
+    lose(TABLE_ACCOUNT_IDS, "alice", 5);
+    assert_int_equal(run(make_account("alice", "EUR", false, 0)), CODE_OK);
+    assert_int_equal(run(make_payment(2, "bank", "alice", 5)), CODE_OK);
+    batch_abort(10, make_refund(4, 2, 0));
+    check_ok(ledger_commit(follower.ledger));
+    expect_event(9, "payledger:void bank");
+}
+
 static void a_leader_that_surprises_itself_responds_unknown(void **state)
 {
     (void)state;
@@ -308,6 +428,10 @@ int main(void)
         TEST(a_refund_of_the_wrong_rest_is_void),
         TEST(a_hidden_account_consumes_no_id),
         TEST(numbers_after_a_void_account_reach_no_other_account),
+        TEST(an_aborted_item_to_a_void_account_is_readable),
+        TEST(an_aborted_item_from_a_void_account_is_readable),
+        TEST(an_aborted_item_in_a_void_currency_is_readable),
+        TEST(an_aborted_refund_from_a_void_account_is_readable),
         TEST(a_leader_that_surprises_itself_responds_unknown),
         TEST(a_wrong_response_without_a_command_is_disputed),
         TEST(a_change_that_changes_nothing_is_void),
