@@ -175,7 +175,7 @@ struct consensus_callbacks {
      * An authenticated peer has sent a handshake, which either side may refuse. `is_replaced`: the
      * peer has refused this incarnation as replaced. May be NULL.
      */
-    void (*on_handshake)(void *data, uint32_t peer, const struct consensus_standing *theirs,
+    void (*on_handshake)(void *data, uint64_t raft_id, const struct consensus_standing *theirs,
                          bool is_replaced);
     /*
      * The leader's log differs from entries that were loaded at the start and are not applied yet,

@@ -92,7 +92,7 @@ enum refusal incarnation_judge(struct endpoint *endpoint, const struct handshake
         return REFUSAL_NONE;
     }
     if (consensus->callbacks.on_handshake != NULL && !MUTANT("handshake-unheeded")) {
-        consensus->callbacks.on_handshake(consensus->data, peer, &other->standing,
+        consensus->callbacks.on_handshake(consensus->data, other->from, &other->standing,
                                           other->refusal == REFUSAL_REPLACED);
     }
     if (is_replaced(consensus, other) && !MUTANT("replaced-admitted")) {

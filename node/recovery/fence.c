@@ -19,7 +19,14 @@ enum {
     /* A leader that was paused or cut off claims its quorum for up to PEER_SILENT_MS. */
     RIVAL_LASTS_MS = 2 * PEER_SILENT_MS,
     /* A peer that refuses this node is met only once in PEER_CONNECT_MS. */
-    RIVAL_GONE_MS = PEER_CONNECT_MS + PEER_SILENT_MS
+    RIVAL_GONE_MS = PEER_CONNECT_MS + PEER_SILENT_MS,
+    LISTINGS_MAX = 2 * NODES_MAX /* each node and the machine that it replaced */
+};
+
+/* From a handshake: the newest committed members that listed this incarnation, or 0. */
+struct listing {
+    uint64_t raft_id;
+    uint64_t member_index;
 };
 
 struct fence {
@@ -32,6 +39,8 @@ struct fence {
     uint64_t era_ms;   /* when such a node was last heard */
     /* In the places of node->peers: its ticket is newer than the process of every peer. */
     bool is_asked_again[NODES_MAX];
+    struct listing listings[LISTINGS_MAX];
+    uint32_t listing_next; /* the oldest */
 };
 
 void fence_open(struct node *node)
@@ -317,6 +326,40 @@ bool fence_admits(const struct node *node, const struct peer_state *peer)
            !fence_has_other_term(node, peer);
 }
 
+static struct listing *listing_find(struct fence *fence, uint64_t raft_id)
+{
+    for (uint32_t i = 0; i < LISTINGS_MAX; i++) {
+        if (fence->listings[i].raft_id == raft_id) {
+            return &fence->listings[i];
+        }
+    }
+    return NULL;
+}
+
+static void listing_note(struct fence *fence, uint64_t raft_id, uint64_t member_index)
+{
+    struct listing *listing = listing_find(fence, raft_id);
+    if (listing == NULL) {
+        listing = &fence->listings[fence->listing_next];
+        fence->listing_next = (fence->listing_next + 1) % LISTINGS_MAX;
+    }
+    *listing = (struct listing){.raft_id = raft_id, .member_index = member_index};
+}
+
+/*
+ * A history that was abandoned before the shrink may be longer than this one. Its nodes were last
+ * listed before the shrink, unlike those of a growth that this node has forgotten.
+ */
+static bool is_abandoned(const struct node *node, const struct link_history *theirs,
+                         const struct voters_change *shrink)
+{
+    const struct listing *listing = listing_find(node->fence, theirs->raft_id);
+    return listing != NULL && listing->member_index != 0 &&
+           listing->member_index < shrink->at.index &&
+           consensus_era(theirs->committed.term) == own_era(node) &&
+           theirs->ledger.time_ns < ledger_mark(node).time_ns;
+}
+
 /* A sole voter exits if a peer may have gone on without it (told.c), but not for an older peer. */
 static bool is_ignored(const struct node *node, const struct peer_state *peer)
 {
@@ -327,7 +370,8 @@ static bool is_ignored(const struct node *node, const struct peer_state *peer)
     struct voters_change shrink = {0};
     const bool is_before_shrink = change_marker_read(datadir_fd(node->dir), &shrink) == STATUS_OK &&
                                   shrink.after.count == 1 &&
-                                  (theirs.term < shrink.at.term || theirs.index < shrink.at.index);
+                                  (theirs.term < shrink.at.term || theirs.index < shrink.at.index ||
+                                   is_abandoned(node, &peer->history.report, &shrink));
     return !peer->history.report.pays &&
            (is_before_shrink || consensus_era(theirs.term) < own_era(node));
 }
@@ -449,11 +493,13 @@ bool fence_passes(struct node *node, struct peer_state *peer, const struct link_
 }
 
 /* A refused incarnation gets no report. Two quorums of different eras are two histories. */
-void fence_on_handshake(void *data, uint32_t id, const struct consensus_standing *theirs,
+void fence_on_handshake(void *data, uint64_t raft_id, const struct consensus_standing *theirs,
                         bool is_replaced)
 {
     struct node *node = data;
+    const uint32_t id = consensus_number(raft_id);
     struct peer_state *peer = node_peer(node, id);
+    listing_note(node->fence, raft_id, theirs->member_index);
     if (theirs->pays && later_era_note(node, theirs->era) && (is_replaced || node->fence->pays)) {
         rival_meet(node, id, false);
     }

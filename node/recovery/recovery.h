@@ -39,7 +39,7 @@ void fence_compare(struct node *node, struct peer_state *peer);
 /* This node's standing by its files, for the connections that it makes before Raft runs. */
 struct consensus_standing fence_stored_standing(const struct node *node);
 /* on_handshake of consensus; its data is the node. */
-void fence_on_handshake(void *data, uint32_t id, const struct consensus_standing *theirs,
+void fence_on_handshake(void *data, uint64_t raft_id, const struct consensus_standing *theirs,
                         bool is_replaced);
 /* May Raft hear this peer, and may requests be forwarded to it? */
 bool fence_admits(const struct node *node, const struct peer_state *peer);

@@ -12,7 +12,7 @@ from exit_statuses import AGAIN_STATUS
 from harness import case
 from health import all_spare
 from lmdb_pages import ledger_path
-from membership import add_nodes, join, votes
+from membership import add_nodes, join, shrink, votes
 from preload import preloaded
 from raft_files import Ledger, batches, drop_changes, open_segment, raft_dir
 from rollback import pay, put_back
@@ -27,12 +27,12 @@ def members_command(cluster, verb, *numbers, at=1):
                  f"127.0.0.1:{cluster.nodes[at].client_port}", timeout_s=60)
 
 
-async def two_join(ledger):
-    """Starts nodes 2 and 3 beside node 1. They are no members yet."""
+async def two_join(ledger, numbers=(2, 3)):
+    """Starts two nodes beside node 1. They are no members yet."""
     cluster = ledger.cluster
     await cluster.wait_leader()
-    add_nodes(cluster, 2, 3)
-    for number in (2, 3):
+    add_nodes(cluster, *numbers)
+    for number in numbers:
         join(cluster, number)
 
     async def heard():
@@ -199,6 +199,38 @@ async def a_sole_voter_stops_when_it_meets_the_cluster_that_it_forgot(run):
     assert cluster.nodes[1].process.returncode == 78
     assert "has committed entries that this sole voter lacks" in cluster.log_text(1)
     await ledger.pay(3)
+
+
+@case(120)
+async def a_shrunk_sole_voter_stops_for_one_node_of_a_growth_that_it_forgot(run):
+    """Its own last payment is the newer one, and the other node has no quorum."""
+    ledger = await Ledger.start(run, nodes=3)
+    cluster = ledger.cluster
+    await cluster.lead(1)
+    removed = [cluster.data_dir(number) for number in (2, 3)]
+    await shrink(cluster, 1, 2, 3)
+    for folder in removed:
+        shutil.rmtree(folder)
+    cluster.write_config()
+    alone = cluster.write_config(path=cluster.config + ".alone")
+    await ledger.stop()
+    folder = cluster.data_dir(1)
+    shutil.copytree(folder, folder + ".old")
+    cluster.start(1)
+    await two_join(ledger, (4, 5))
+    members_command(cluster, "add", 4, 5)
+    await all_spare(cluster)
+    await ledger.pay()
+    await ledger.stop()
+    put_back(folder + ".old", folder)
+    led = cluster.log_text(1).count("role=leader")
+    cluster.start(1, config=alone)
+    await ledger.logged(1, "role=leader", led + 1)
+    await ledger.pay()
+    cluster.start(4)
+    await cluster.wait_exit(1, 30)
+    assert cluster.nodes[1].process.returncode == 78
+    assert "has committed entries that this sole voter lacks" in cluster.log_text(1)
 
 
 @case(120)

@@ -115,8 +115,14 @@ static void crash_beside(struct process *returning, enum crash crash, struct bac
     }
 }
 
-/* All nodes but one go on from snapshots of their volumes. That node was down or only cut off. */
-void forks_older_point(struct dice *dice)
+struct older_point {
+    struct process *returning;
+    uint64_t fork_index;
+    struct backup *before_fork; /* of another node */
+};
+
+/* All nodes but one go on from snapshots of their volumes. That node is down or only cut off. */
+static struct older_point older_point_make(struct dice *dice)
 {
     pay_one(begin());
     pass(2 * SECONDS);
@@ -142,6 +148,14 @@ void forks_older_point(struct dice *dice)
             revive(&processes[i]);
         }
     }
+    return (struct older_point){returning, fork_index, before_fork};
+}
+
+void forks_older_point(struct dice *dice)
+{
+    const struct older_point point = older_point_make(dice);
+    struct process *returning = point.returning;
+    const uint32_t others = ALL & ~bit(returning);
     if (dice_chance(dice, 30)) {
         struct process *first = leader_of(others);
         pay_one(first);
@@ -152,12 +166,43 @@ void forks_older_point(struct dice *dice)
         pay_one(leader_of(others));
     }
     if (processes_count == 3 && dice_chance(dice, 50)) {
-        crash_beside(returning, (enum crash)dice_below(dice, CRASH_KINDS), before_fork);
+        crash_beside(returning, (enum crash)dice_below(dice, CRASH_KINDS), point.before_fork);
     }
     if (!returning->held) {
-        return_watch(returning, fork_index, dice_chance(dice, 30));
+        return_watch(returning, point.fork_index, dice_chance(dice, 30));
     }
     apart_replace(returning);
+}
+
+/* The others shrink to one voter. The node returns just before or afterwards, often with the
+ * longer log, and must not stop that voter. */
+void forks_older_point_shrunk(struct dice *dice)
+{
+    struct process *returning = older_point_make(dice).returning;
+    struct process *leader = leader_of(ALL & ~bit(returning));
+    const uint64_t term = consensus_term(leader->consensus);
+    const bool is_early = dice_chance(dice, 50);
+    pay_one(leader);
+    pass(SECONDS);
+    if (is_early) {
+        wire_heal();
+        revive(returning);
+        pass(dice_below(dice, 1000) * MILLISECONDS);
+    }
+    joins_stay_shrunk(true);
+    joins_two_go(returning, other_than(bit(returning) | bit(leader)));
+    voters_await(leader, 1);
+    if (!is_early) {
+        pass(dice_below(dice, 3000) * MILLISECONDS);
+        wire_heal();
+        revive(returning);
+    }
+    pay_for(leader, MEETING_S);
+    leader_require(leader, term);
+    process_end(returning, DEATH_KILL);
+    returning->is_apart = false;
+    returning->held = true;
+    joins_stay_shrunk(false);
 }
 
 /* Without a leader, a restarted node must still know that the replacement is committed. */

@@ -9,6 +9,7 @@
 #include "tests/simulation/world.h"
 
 void forks_older_point(struct dice *dice);
+void forks_older_point_shrunk(struct dice *dice);
 void forks_split_site(struct dice *dice);
 void forks_split_torn(struct dice *dice);
 void forks_split_corrupt(struct dice *dice);

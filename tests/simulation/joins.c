@@ -15,6 +15,7 @@ enum { LOOK_MS = 300 };
 static struct {
     struct dice dice;
     bool runs;
+    bool stays_shrunk;
     uint64_t count;
     struct members_wish wish; /* of which the leader is told again and again */
 } joins;
@@ -165,7 +166,8 @@ static void wish_run(void *data)
         joins.wish = (struct members_wish){.want = MEMBERS_AS_THEY_ARE};
         return;
     }
-    if (leader != NULL && joins.wish.want == MEMBERS_REMOVE && are_gone(leader)) {
+    if (leader != NULL && joins.wish.want == MEMBERS_REMOVE && are_gone(leader) &&
+        !joins.stays_shrunk) {
         joins.wish.want = MEMBERS_ADD;
         for (uint32_t i = 0; i < joins.wish.count; i++) {
             processes[joins.wish.nodes[i] - 1].held = false;
@@ -186,6 +188,11 @@ void joins_two_go(const struct process *one, const struct process *other)
         (struct members_wish){.want = MEMBERS_REMOVE, .count = 2, .nodes = {one->id, other->id}};
     world_note("two go", one->id, other->id);
     wish_run(NULL);
+}
+
+void joins_stay_shrunk(bool stays)
+{
+    joins.stays_shrunk = stays;
 }
 
 static void two_go(void)

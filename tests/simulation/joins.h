@@ -28,6 +28,8 @@ struct process *joins_replace_machine(struct process *process);
 
 /* The leader is asked to remove these two, and afterwards to add them with new disks. */
 void joins_two_go(const struct process *one, const struct process *other);
+/* While this is set, the two are not added again. */
+void joins_stay_shrunk(bool stays);
 
 /* The running process has become another incarnation, with the ledger that it has. */
 void joins_renew(struct process *process);

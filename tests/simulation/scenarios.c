@@ -395,6 +395,7 @@ static const struct scenario {
                  {"lost-removal", 3, resizes_lost_removal},
                  {"outdated-voters", 3, resizes_outdated_voters},
                  {"older-point", 3, forks_older_point},
+                 {"older-point-shrunk", 3, forks_older_point_shrunk},
                  {"split-site", 3, forks_split_site},
                  {"split-torn", 3, forks_split_torn},
                  {"split-corrupt", 3, forks_split_corrupt},
