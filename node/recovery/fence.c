@@ -23,10 +23,11 @@ enum {
     LISTINGS_MAX = 2 * NODES_MAX /* each node and the machine that it replaced */
 };
 
-/* From a handshake: the newest committed members that listed this incarnation, or 0. */
+/* From the last handshake with an incarnation. */
 struct listing {
     uint64_t raft_id;
-    uint64_t member_index;
+    uint64_t member_index; /* of the newest committed members that listed it, or 0 */
+    int64_t own_time_ns;   /* the log time of this node's ledger then */
 };
 
 struct fence {
@@ -336,19 +337,21 @@ static struct listing *listing_find(struct fence *fence, uint64_t raft_id)
     return NULL;
 }
 
-static void listing_note(struct fence *fence, uint64_t raft_id, uint64_t member_index)
+static void listing_note(struct node *node, uint64_t raft_id, uint64_t member_index)
 {
+    struct fence *fence = node->fence;
     struct listing *listing = listing_find(fence, raft_id);
     if (listing == NULL) {
         listing = &fence->listings[fence->listing_next];
         fence->listing_next = (fence->listing_next + 1) % LISTINGS_MAX;
     }
-    *listing = (struct listing){.raft_id = raft_id, .member_index = member_index};
+    *listing = (struct listing){raft_id, member_index, ledger_mark(node).time_ns};
 }
 
 /*
  * A history that was abandoned before the shrink may be longer than this one. Its nodes were last
- * listed before the shrink, unlike those of a growth that this node has forgotten.
+ * listed before the shrink, unlike those of a later growth that this node has forgotten. Another
+ * sole voter never reports that it pays, but each of its payments is newer than the handshake.
  */
 static bool is_abandoned(const struct node *node, const struct link_history *theirs,
                          const struct voters_change *shrink)
@@ -357,7 +360,7 @@ static bool is_abandoned(const struct node *node, const struct link_history *the
     return listing != NULL && listing->member_index != 0 &&
            listing->member_index < shrink->at.index &&
            consensus_era(theirs->committed.term) == own_era(node) &&
-           theirs->ledger.time_ns < ledger_mark(node).time_ns;
+           theirs->ledger.time_ns < listing->own_time_ns;
 }
 
 /* A sole voter exits if a peer may have gone on without it (told.c), but not for an older peer. */
@@ -499,7 +502,7 @@ void fence_on_handshake(void *data, uint64_t raft_id, const struct consensus_sta
     struct node *node = data;
     const uint32_t id = consensus_number(raft_id);
     struct peer_state *peer = node_peer(node, id);
-    listing_note(node->fence, raft_id, theirs->member_index);
+    listing_note(node, raft_id, theirs->member_index);
     if (theirs->pays && later_era_note(node, theirs->era) && (is_replaced || node->fence->pays)) {
         rival_meet(node, id, false);
     }

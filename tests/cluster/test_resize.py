@@ -234,6 +234,49 @@ async def a_shrunk_sole_voter_stops_for_one_node_of_a_growth_that_it_forgot(run)
 
 
 @case(120)
+async def a_busy_sole_voter_stops_once_another_sole_voter_pays(run):
+    """Node 1 shrinks at a lower index and in a later term, so it ignores node 2."""
+    ledger = await Ledger.start(run, nodes=3)
+    cluster = ledger.cluster
+    await ledger.stop()
+    for number in (2, 3):
+        shutil.copytree(cluster.data_dir(number), cluster.data_dir(number) + ".old")
+    cluster.start(1, 2, 3)
+    for number in (1, 2) * 6 + (1,):
+        await cluster.lead(number)
+    members_command(cluster, "remove", 2, 3)
+    cluster.kill(*(set(cluster.running()) - {1}))
+    for number in (2, 3):
+        put_back(cluster.data_dir(number) + ".old", cluster.data_dir(number))
+        cluster.vouch(number, check=True)
+    await ledger.pay(200)
+    await ledger.stop(1)
+    cluster.start(2, 3)
+    await cluster.lead(2)
+    await ledger.pay(50)
+    members_command(cluster, "remove", 1, 3, at=2)
+    cluster.kill(*(set(cluster.running()) - {2}))
+    busy = await run.client(cluster, 2)
+
+    async def keep_paying():
+        while True:
+            await busy.call("payment.create", payment(ledger.book.bank, ledger.account, 1))
+    payers = asyncio.gather(*(keep_paying() for _ in range(4)), return_exceptions=True)
+    led = cluster.log_text(1).count("role=leader")
+    cluster.start(1)
+    await ledger.logged(1, "role=leader", led + 1)
+
+    async def met():
+        return "node 1 has another history" in cluster.log_text(2) or 2 not in cluster.running()
+    await wait_until("the sole voters to meet", 20, met)
+    other = await run.client(cluster, 1)
+    await other.settled("payment.create", payment(ledger.book.bank, ledger.account, 1))
+    await cluster.wait_exit(2, 5)
+    await payers
+    assert cluster.nodes[2].process.returncode == 78
+
+
+@case(120)
 async def a_quorum_pays_although_one_node_missed_the_shrink(run):
     ledger = await Ledger.start(run, nodes=5, raft="peer_wait_seconds = 1")
     cluster = ledger.cluster
