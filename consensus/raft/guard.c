@@ -278,6 +278,7 @@ static int guard_put(struct raft_io *io, unsigned trailing, struct raft_io_snaps
     if (trailing == 0) {
         guard_cut(guard, snapshot->index);
         guard_release(guard, 1);
+        log_watch_install(&consensus_of(io)->watch, snapshot->term);
         guard->put.installed = (struct consensus_end){snapshot->term, snapshot->index};
         guard->appended = guard->put.installed;
         guard->append_next = snapshot->index + 1; /* an install replaces the log */

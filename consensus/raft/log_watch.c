@@ -230,6 +230,13 @@ void log_watch_run(struct consensus *consensus)
     }
 }
 
+void log_watch_install(const struct log_watch *watch, uint64_t term)
+{
+    if (watch->is_open) {
+        written(snapshot_files_delete_above(watch->dir_fd, term));
+    }
+}
+
 bool log_watch_open(struct consensus *consensus, const char *dir)
 {
     struct log_watch *watch = &consensus->watch;

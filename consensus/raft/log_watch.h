@@ -29,6 +29,9 @@ struct log_watch {
 bool log_watch_open(struct consensus *consensus, const char *dir);
 /* In each round of the loop. */
 void log_watch_run(struct consensus *consensus);
+/* Before a leader's snapshot of this term replaces the log. libraft orders snapshots by term, so it
+ * would prefer those that an abandoned history has left in a later one. */
+void log_watch_install(const struct log_watch *watch, uint64_t term);
 /* When nothing holds the endpoint any more. */
 void log_watch_close(struct log_watch *watch);
 

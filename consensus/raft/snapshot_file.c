@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { META_FORMAT = 1, META_SUM_AT = 8, META_INDEX_AT = 16, META_SIZE_AT = 24 };
 
@@ -90,4 +91,20 @@ bool snapshot_file_write(int dir_fd, const struct segment_list *list,
     manifest_encode(manifest, bytes);
     return segment_store(dir_fd, meta_name, meta->bytes, meta->size) &&
            segment_store(dir_fd, name, bytes, sizeof(bytes));
+}
+
+bool snapshot_files_delete_above(int dir_fd, uint64_t term)
+{
+    struct segment_list list = {0};
+    bool done = segment_list_open(&list, dir_fd) == STATUS_OK;
+    while (done && list.snapshot.term > term) {
+        char meta_name[SEGMENT_NAME_BYTES + sizeof(".meta")];
+        (void)snprintf(meta_name, sizeof(meta_name), "%s.meta", list.snapshot_name);
+        done = unlinkat(dir_fd, meta_name, 0) == 0 &&
+               unlinkat(dir_fd, list.snapshot_name, 0) == 0 && fsync(dir_fd) == 0;
+        segment_list_close(&list);
+        done = done && segment_list_open(&list, dir_fd) == STATUS_OK;
+    }
+    segment_list_close(&list);
+    return done;
 }

@@ -36,5 +36,7 @@ bool snapshot_file_is_whole(int dir_fd, const char *name);
 bool snapshot_file_write(int dir_fd, const struct segment_list *list,
                          const struct consensus_manifest *manifest,
                          const struct snapshot_meta *meta);
+/* Durably deletes the snapshots whose term is above `term`. False with errno. */
+bool snapshot_files_delete_above(int dir_fd, uint64_t term);
 
 #endif

@@ -1,5 +1,6 @@
 """A machine returns with another history, or with an incarnation that was replaced."""
 import pathlib
+import re
 import shutil
 
 from book import posted
@@ -16,6 +17,8 @@ from waits import proceed, reported_wait
 REAL_TIMEOUTS = True
 
 DIVERGED_STATUS = 76
+LOST_ELECTIONS = 8
+LOST_INDEX_MAX = 120
 
 
 async def forked(run):
@@ -77,6 +80,76 @@ async def only_the_later_history_offers_to_go_on(run):
     assert proceed(cluster, 2, 1).returncode == 0
     assert await cluster.wait_exit(1, 30) == DIVERGED_STATUS
     assert await posted(await run.client(cluster, await cluster.wait_leader()), ledger.account) == 8
+
+
+def snapshots(cluster, number):
+    """The term and index of each, in libraft's order."""
+    return sorted(tuple(map(int, path.name.split("-")[1:3]))
+                  for path in pathlib.Path(cluster.data_dir(number), "raft").glob("snap*.meta"))
+
+
+def log_start(cluster, number):
+    return min((int(path.name.split("-")[0])
+                for path in pathlib.Path(cluster.data_dir(number), "raft").glob("0*")), default=0)
+
+
+def last_term(cluster, number):
+    return max(map(int, re.findall(r" term=(\d+)", cluster.log_text(number))))
+
+
+async def elections_are_lost(run):
+    """Node 1 is down, and seems only to lag. Its snapshots have later terms than the others'."""
+    ledger = await Ledger.start(run, payments=3, raft="snapshot_seconds = 1")
+    cluster = ledger.cluster
+    await ledger.stop()
+    for number in (2, 3):
+        shutil.copytree(cluster.data_dir(number), f"{cluster.dir}/older{number}")
+    for _ in range(LOST_ELECTIONS):
+        before = snapshots(cluster, 1)[-1:]
+        cluster.start()
+
+        async def stored():
+            return snapshots(cluster, 1)[-1:] != before
+        await wait_until("node 1 to take a snapshot", 30, stored)
+        await ledger.stop()
+    for number in (2, 3):
+        put_back(f"{cluster.dir}/older{number}", cluster.data_dir(number))
+        cluster.vouch(number, check=True)
+    cluster.raft = "snapshot_mb = 1\nsnapshot_trailing = 2"
+    cluster.write_config()
+    cluster.start(2, 3)
+    # A log that has node 1's indexes would show the other history, and so would an earlier term.
+    await ledger.pay(LOST_INDEX_MAX)
+    client = await run.client(cluster, await cluster.wait_leader())
+    weight = Weight(ledger.book, await ledger.book.customer(client))
+    while min(log_start(cluster, 2), log_start(cluster, 3)) <= LOST_INDEX_MAX:
+        await weight.add(client, 1)
+        await ledger.pay(3)
+    cluster.raft = ""
+    cluster.write_config()
+    term = 0
+    while term <= last_term(cluster, 1):
+        await ledger.stop()
+        cluster.start(2, 3)
+        term = (await cluster.status(await cluster.wait_leader()))["term"]
+    await ledger.pay()
+    await cluster.wait_equal()
+    assert snapshots(cluster, 1)[-1][0] > max(snapshots(cluster, 2) + snapshots(cluster, 3))[0]
+    return ledger
+
+
+@case(120)
+async def a_snapshot_of_a_lower_term_replaces_those_of_the_lost_history(run):
+    ledger = await elections_are_lost(run)
+    cluster = ledger.cluster
+    cluster.start(1)
+    await all_spare(cluster, 40)
+    await ledger.check()
+    await ledger.stop(1)
+    cluster.daemon("check", "--config", cluster.config, "--node", "1", check=True)
+    cluster.start(1)
+    await ledger.check()
+    assert "Check the disk" not in cluster.log_text(1)
 
 
 @case(150, long_only=True)
