@@ -23,11 +23,12 @@ enum {
     LISTINGS_MAX = 2 * NODES_MAX /* each node and the machine that it replaced */
 };
 
-/* From the last handshake with an incarnation. */
+/* What is known of an incarnation, also after it reconnects or restarts. */
 struct listing {
     uint64_t raft_id;
-    uint64_t member_index; /* of the newest committed members that listed it, or 0 */
-    int64_t own_time_ns;   /* the log time of this node's ledger then */
+    uint64_t member_index; /* from its handshake: the newest committed members that listed it */
+    bool is_apart;         /* this node has met it as a sole voter with another history, */
+    uint64_t seq;          /* and this is the shortest that its ledger has been since */
 };
 
 struct fence {
@@ -337,21 +338,31 @@ static struct listing *listing_find(struct fence *fence, uint64_t raft_id)
     return NULL;
 }
 
-static void listing_note(struct node *node, uint64_t raft_id, uint64_t member_index)
+static void listing_note(struct fence *fence, uint64_t raft_id, uint64_t member_index)
 {
-    struct fence *fence = node->fence;
     struct listing *listing = listing_find(fence, raft_id);
     if (listing == NULL) {
         listing = &fence->listings[fence->listing_next];
         fence->listing_next = (fence->listing_next + 1) % LISTINGS_MAX;
+        *listing = (struct listing){.raft_id = raft_id};
     }
-    *listing = (struct listing){raft_id, member_index, ledger_mark(node).time_ns};
+    listing->member_index = member_index;
+}
+
+static void listing_follow(struct node *node, const struct peer_history *history)
+{
+    struct listing *listing = listing_find(node->fence, history->report.raft_id);
+    if (listing != NULL) {
+        const uint64_t seq = history->report.ledger.seq;
+        listing->seq = listing->is_apart && listing->seq < seq ? listing->seq : seq;
+        listing->is_apart = node->voters == 1 && (listing->is_apart || differs(history));
+    }
 }
 
 /*
  * A history that was abandoned before the shrink may be longer than this one. Its nodes were last
  * listed before the shrink, unlike those of a later growth that this node has forgotten. Another
- * sole voter never reports that it pays, but each of its payments is newer than the handshake.
+ * sole voter never reports that it pays, but its ledger grows.
  */
 static bool is_abandoned(const struct node *node, const struct link_history *theirs,
                          const struct voters_change *shrink)
@@ -360,7 +371,7 @@ static bool is_abandoned(const struct node *node, const struct link_history *the
     return listing != NULL && listing->member_index != 0 &&
            listing->member_index < shrink->at.index &&
            consensus_era(theirs->committed.term) == own_era(node) &&
-           theirs->ledger.time_ns < listing->own_time_ns;
+           theirs->ledger.time_ns < ledger_mark(node).time_ns && theirs->ledger.seq <= listing->seq;
 }
 
 /* A sole voter exits if a peer may have gone on without it (told.c), but not for an older peer. */
@@ -453,6 +464,7 @@ static void report_take(struct node *node, struct peer_state *peer,
         report->echo - node->run <= history->breaks ? report->match : HISTORY_SAME;
     history->heard_ms = clock_monotonic_ms(node->clock);
     fence_compare(node, peer);
+    listing_follow(node, history);
     const struct history_mark own = ledger_mark(node);
     history->ahead = own.seq < history->ahead.seq ? history->ahead : report->ledger;
     const uint32_t era = consensus_era(report->committed.term);
@@ -502,7 +514,7 @@ void fence_on_handshake(void *data, uint64_t raft_id, const struct consensus_sta
     struct node *node = data;
     const uint32_t id = consensus_number(raft_id);
     struct peer_state *peer = node_peer(node, id);
-    listing_note(node, raft_id, theirs->member_index);
+    listing_note(node->fence, raft_id, theirs->member_index);
     if (theirs->pays && later_era_note(node, theirs->era) && (is_replaced || node->fence->pays)) {
         rival_meet(node, id, false);
     }

@@ -9,6 +9,7 @@ from book import posted
 from client import payment
 from cluster import wait_until
 from exit_statuses import AGAIN_STATUS
+from fake_clock import clocks
 from harness import case
 from health import all_spare
 from lmdb_pages import ledger_path
@@ -235,7 +236,8 @@ async def a_shrunk_sole_voter_stops_for_one_node_of_a_growth_that_it_forgot(run)
 
 @case(120)
 async def a_busy_sole_voter_stops_once_another_sole_voter_pays(run):
-    """Node 1 shrinks at a lower index and in a later term, so it ignores node 2."""
+    """Node 1 shrinks at a lower index and in a later term, so it ignores node 2. The clock of
+    node 2 is ahead, so its last record is always the newer one."""
     ledger = await Ledger.start(run, nodes=3)
     cluster = ledger.cluster
     await ledger.stop()
@@ -251,24 +253,39 @@ async def a_busy_sole_voter_stops_once_another_sole_voter_pays(run):
         cluster.vouch(number, check=True)
     await ledger.pay(200)
     await ledger.stop(1)
-    cluster.start(2, 3)
+    shutil.copytree(cluster.data_dir(1), cluster.data_dir(1) + ".old")
+    cluster.start(1)
+    await ledger.pay(20)
+    await ledger.stop(1)
+    environment, shift = clocks(run, cluster)
+    cluster.start(2, env=environment(2))
+    cluster.start(3)
     await cluster.lead(2)
     await ledger.pay(50)
     members_command(cluster, "remove", 1, 3, at=2)
     cluster.kill(*(set(cluster.running()) - {2}))
+    shift(2, 600)
+    await ledger.stop(2)
+    cluster.start(2, env=environment(2))
+    await ledger.pay()
     busy = await run.client(cluster, 2)
 
     async def keep_paying():
         while True:
             await busy.call("payment.create", payment(ledger.book.bank, ledger.account, 1))
     payers = asyncio.gather(*(keep_paying() for _ in range(4)), return_exceptions=True)
-    led = cluster.log_text(1).count("role=leader")
-    cluster.start(1)
-    await ledger.logged(1, "role=leader", led + 1)
 
-    async def met():
-        return "node 1 has another history" in cluster.log_text(2) or 2 not in cluster.running()
-    await wait_until("the sole voters to meet", 20, met)
+    async def meet():
+        led = cluster.log_text(1).count("role=leader")
+        met = cluster.log_text(2).count("node 1 has another history")
+        cluster.start(1)
+        await ledger.logged(1, "role=leader", led + 1)
+        await ledger.logged(2, "node 1 has another history", met + 1)
+    await meet()
+    await ledger.stop(1)
+    put_back(cluster.data_dir(1) + ".old", cluster.data_dir(1))  # its next seq is no new one
+    cluster.vouch(1, check=True)
+    await meet()
     other = await run.client(cluster, 1)
     await other.settled("payment.create", payment(ledger.book.bank, ledger.account, 1))
     await cluster.wait_exit(2, 5)
