@@ -28,6 +28,7 @@ struct bench {
     bool raft_write_failed;
     uint64_t raft_received; /* messages */
     uint64_t raft_written;
+    size_t backlog_max; /* the largest seen after a turn of the loop */
     bool idle;
 };
 
@@ -115,6 +116,10 @@ static void bench_run(struct bench *bench, const bool *flag, const uint64_t *cou
             break;
         }
         (void)uv_run(&bench->loop, UV_RUN_ONCE);
+        if (!list_empty(&bench->pumps)) {
+            const size_t backlog = pump_backlog(pump_of(bench->pumps.next));
+            bench->backlog_max = backlog > bench->backlog_max ? backlog : bench->backlog_max;
+        }
     }
     uv_close((uv_handle_t *)&timer, NULL);
     (void)uv_run(&bench->loop, UV_RUN_NOWAIT);
@@ -304,18 +309,15 @@ static void wire_that_takes_nothing_bounds_memory_and_is_cut(void **state)
     (void)state;
     struct bench bench;
     bench_open(&bench, PUMP_OUTGOING);
+    const uint64_t begun_ms = clock_monotonic_ms(clock_system());
     stream_pause(bench.far);
     for (int i = 0; i < 512; i++) {
         raft_write(&bench); /* 32 MiB: far more than pump and kernel take */
     }
-    bench_run(&bench, NULL, NULL, 0, 500);
-    size_t held = stream_write_bytes(bench.near);
-    assert_true(held > 0);
-    assert_true(held <= PEER_PUMP_BYTES_MAX);
-    assert_true(bench.raft_written < 512ULL * WRITE_BYTES);
-    uint64_t begun_ms = clock_monotonic_ms(clock_system());
     bench_run(&bench, &bench.raft_write_failed, NULL, 0, 3 * PEER_STALL_MS);
-    assert_true(clock_monotonic_ms(clock_system()) - begun_ms + 1000 >= PEER_STALL_MS);
+    assert_true(clock_monotonic_ms(clock_system()) - begun_ms + PEER_WATCH_MS >= PEER_STALL_MS);
+    assert_in_range(bench.backlog_max, 1, PEER_PUMP_BYTES_MAX);
+    assert_true(bench.raft_written < 512ULL * WRITE_BYTES);
     bench_close(&bench);
 }
 
