@@ -269,6 +269,9 @@ class Full(Case):
     def test_the_copy_is_shared_with_release_0_6_0(self):
         self.share_copy("57ecea50")
 
+    def test_the_copy_is_shared_with_release_0_6_1(self):
+        self.share_copy("b9dde93b")
+
     def share_copy(self, commit):
         self.new_ledger()
         add_history(self.client, self.nodes)

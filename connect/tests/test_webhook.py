@@ -345,6 +345,9 @@ class Full(WebhookCase):
     def test_the_state_file_is_shared_with_release_0_6_0(self):
         self.share_state_file("57ecea50", 1)
 
+    def test_the_state_file_is_shared_with_release_0_6_1(self):
+        self.share_state_file("b9dde93b", 1)
+
     def share_state_file(self, commit, old_version):
         self.new_ledger()
         open_books(self.client)

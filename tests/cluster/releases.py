@@ -12,7 +12,7 @@ from client import leg, legs_payment, payment
 from harness import TREE, Skip
 
 FIRST, SECOND, THIRD, FOURTH = "ce315c18", "beb403e3", "75058d70", "c8ce1963"
-FIFTH, SIXTH, SEVENTH = "4afd7926", "39622711", "57ecea50"
+FIFTH, SIXTH, SEVENTH, EIGHTH = "4afd7926", "39622711", "57ecea50", "b9dde93b"
 DATA, TRY_AGAIN, CONFIG = 65, 75, 78  # exit statuses
 ARCHIVES = pathlib.Path(TREE, "tests", "releases", "data")
 LIBRARIES = pathlib.Path(TREE, "tests", "releases", "libraries")

@@ -14,8 +14,8 @@ from client import new_id, payment
 from cluster import patient, wait_until
 from harness import case
 from preload import preloaded
-from releases import (CONFIG, DATA, FIFTH, FIRST, FOURTH, HUGE, ODD_REFERENCES, SECOND, SEVENTH,
-                      SIXTH, THIRD, TRY_AGAIN, check_answers, check_odd_references, daemon,
+from releases import (CONFIG, DATA, EIGHTH, FIFTH, FIRST, FOURTH, HUGE, ODD_REFERENCES, SECOND,
+                      SEVENTH, SIXTH, THIRD, TRY_AGAIN, check_answers, check_odd_references, daemon,
                       take_over, unpacked)
 
 
@@ -37,7 +37,8 @@ async def directories_start(run, commit):
     shutil.move(old / "data", cluster.dir)
     for number in cluster.nodes:
         cluster.vouch(number, check=True)
-    converts = commit not in (SIXTH, SEVENTH) or "MB in store format" in daemon(cluster, "test")
+    converts = (commit not in (SIXTH, SEVENTH, EIGHTH)
+                or "MB in store format" in daemon(cluster, "test"))
     client = await started(run, cluster)
     await check_answers(client, answers)
     await client.call("payment.create", payment("bank:A", "shop:A", 1))
@@ -86,6 +87,11 @@ async def the_directories_of_the_seventh_release_start(run):
 
 
 @case(180)
+async def the_directories_of_the_eighth_release_start(run):
+    await directories_start(run, EIGHTH)
+
+
+@case(180)
 async def the_backup_and_a_survivor_of_the_second_release_are_restored(run):
     await backup_and_survivor_are_restored(run, SECOND)
 
@@ -115,6 +121,11 @@ async def the_backup_and_a_survivor_of_the_seventh_release_are_restored(run):
     await backup_and_survivor_are_restored(run, SEVENTH)
 
 
+@case(180)
+async def the_backup_and_a_survivor_of_the_eighth_release_are_restored(run):
+    await backup_and_survivor_are_restored(run, EIGHTH)
+
+
 def missing(cluster, source, **env):
     done = cluster.daemon("missing", "--from", str(source), "--node",
                           f"127.0.0.1:{cluster.nodes[1].client_port}", env=env)
@@ -134,7 +145,7 @@ async def missing_reads_the_ledger_of_every_release(run):
     for commit, name, common in ((FIRST, "killed", 40), (SECOND, "data/node1", 81),
                                  (THIRD, "data/node1", 81), (FOURTH, "data/node1", 81),
                                  (FIFTH, "data/node1", 81), (SIXTH, "data/node1", 81),
-                                 (SEVENTH, "data/node1", 81)):
+                                 (SEVENTH, "data/node1", 81), (EIGHTH, "data/node1", 81)):
         cluster, old, _ = unpacked(run, commit, 1)
         source, temporary = old / name, pathlib.Path(cluster.dir, "tmp")
         temporary.mkdir()
@@ -187,7 +198,7 @@ async def an_interrupted_missing_leaves_no_copy_of_the_ledger(run):
 
 @case(180)
 async def the_stopped_nodes_of_later_releases_are_checked_and_backed_up(run):
-    for commit in (SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH):
+    for commit in (SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH):
         cluster, old, _ = unpacked(run, commit, 3)
         shutil.move(old / "data", cluster.dir)
         seq = re.search(r"is whole: seq (\d+)", daemon(cluster, "check", "--full")).group(1)

@@ -70,6 +70,11 @@ async def release_57ecea50(run):
     await check(run, "57ecea50")
 
 
+@case(120)
+async def release_b9dde93b(run):
+    await check(run, "b9dde93b")
+
+
 @case()
 async def only_additions_pass(_run):
     def paths(old, new):

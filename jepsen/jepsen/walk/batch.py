@@ -17,7 +17,7 @@ from .. import paths, sandbox, tools
 from . import plan
 from .machine import MUTANT_PRELOADS
 
-OLD_RELEASE = "57ecea50"  # 0.6.0
+OLD_RELEASE = "b9dde93b"  # 0.6.1
 WALK_S_MAX = 900
 
 
