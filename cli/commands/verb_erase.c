@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { CURSOR_BYTES_MAX = 64, REMAINS_SHOWN_MAX = 20, SELECTED_BYTES_MAX = 1024 * 1024 * 1024 };
+enum { CURSOR_BYTES_MAX = 64, SELECTED_BYTES_MAX = 1024 * 1024 * 1024 };
 
 struct record_found {
     int64_t seq;
@@ -129,6 +129,16 @@ static enum client_exit search_widen(struct console *console, struct search *sea
 
 /* ---- searching ------------------------------------------------------------------------------ */
 
+/* Whether there is another page. At the end of a pass, it begins the next one. */
+static bool search_goes_on(struct search *search)
+{
+    if (search->end && related_next(&search->related)) {
+        search->cursor[0] = '\0';
+        search->end = false;
+    }
+    return !search->end;
+}
+
 static void event_take(struct search *search, const struct value *event)
 {
     const int64_t seq = member_integer(event, "seq");
@@ -136,7 +146,8 @@ static void event_take(struct search *search, const struct value *event)
     const bool is_payment = member(event, "legs") != NULL;
     search->end = search->end || (uint64_t)seq >= search->last_seq;
     if ((uint64_t)seq > search->last_seq ||
-        (search->is_wide && !related_takes(&search->related, event)) ||
+        (search->is_wide ? !related_takes(&search->related, event)
+                         : related_is_foreign(search->account, event)) ||
         (search->payment[0] != '\0' &&
          !(is_payment && text_equal(member_text(event, "id"), text_of(search->payment))))) {
         return;
@@ -169,9 +180,7 @@ static void record_print(struct console *console, const char *state,
 
 static enum client_exit account_ask(struct console *console, const char *id, struct reply *reply)
 {
-    struct json_writer writer = console_params(console);
-    json_field_string(&writer, "id", id);
-    json_object_close(&writer);
+    console_param(console, "id", text_of(id));
     return console_call(console, "account.get", reply);
 }
 
@@ -212,9 +221,10 @@ static enum client_exit page_read(struct console *console, struct search *search
 {
     struct reply reply;
     struct json_writer writer = console_params(console);
-    const char *accounts = search->is_wide ? search->related.accounts : search->account;
-    if (accounts[0] != '\0') {
-        patterns_write(&writer, "accounts", accounts);
+    if (search->is_wide) {
+        related_filter_write(&search->related, &writer);
+    } else if (search->account[0] != '\0') {
+        patterns_write(&writer, "accounts", search->account);
     }
     if (search->cursor[0] != '\0') {
         json_field_string(&writer, "cursor", search->cursor);
@@ -240,7 +250,7 @@ static enum client_exit page_read(struct console *console, struct search *search
     text_copy(search->cursor, sizeof(search->cursor), member_text(reply.result, "cursor"));
     end = search->keeps_current ? current_keep(console, search) : CLIENT_DONE;
     page_count(search);
-    return search->related.ids.failed ? console_fail(console, "out of memory") : end;
+    return related_failed(&search->related) ? console_fail(console, "out of memory") : end;
 }
 
 /* Fills the page with the next refusals without legs that belong to the account. */
@@ -269,7 +279,7 @@ static void page_print(struct console *console, const struct search *search)
 static enum client_exit records_list(struct console *console, struct search *search)
 {
     enum client_exit end = CLIENT_DONE;
-    while (end == CLIENT_DONE && !search->end) {
+    while (end == CLIENT_DONE && search_goes_on(search)) {
         end = page_read(console, search);
         page_print(console, search);
     }
@@ -385,14 +395,15 @@ static enum client_exit records_erase(struct console *console, struct search *se
     enum client_exit end = CLIENT_DONE;
     search->cursor[0] = '\0';
     search->found = 0;
+    related_restart(&search->related);
     for (uint32_t rounds = 0; end == CLIENT_DONE; rounds += search->end) {
-        if (rounds == CLIENT_ERASE_ROUNDS_MAX) {
+        if (rounds == CLIENT_ERASE_ROUNDS_MAX + search->related.credits_end) { /* a round a pass */
             (void)console_fail(console, "new records with metadata keep arriving. Stop their "
                                         "sender, or limit the search with --to");
             return CLIENT_REFUSED;
         }
         end = page_read(console, search);
-        if (end != CLIENT_DONE || (search->end && search->count == 0)) {
+        if (end != CLIENT_DONE || (search->count == 0 && !search_goes_on(search))) {
             break;
         }
         end = page_erase(console, search);
@@ -443,7 +454,7 @@ static void remains_print(struct console *console, const struct search *search, 
         const struct record_found *record = &search->page[i];
         if ((selected == 0 || bsearch(&record->seq, search->selected.data, selected,
                                       sizeof(int64_t), seq_compare) == NULL) &&
-            ++*count <= REMAINS_SHOWN_MAX) {
+            ++*count <= RELATED_SHOWN_MAX) {
             (void)fprintf(console->errors, "remains: seq %lld  %s  %s  %s\n",
                           (long long)record->seq, record->time, record->type, record->id);
         }
@@ -487,7 +498,7 @@ static enum client_exit remains_search(struct console *console, struct search *s
         return end;
     }
     end = end == CLIENT_DONE ? search_widen(console, search) : end;
-    while (end == CLIENT_DONE && !search->end) {
+    while (end == CLIENT_DONE && search_goes_on(search)) {
         end = page_read(console, search);
         remains_print(console, search, count);
     }
@@ -515,7 +526,7 @@ static enum client_exit remains_report(struct console *console, struct search *s
             console->errors,
             "warning: metadata remains in %llu record%s of %s. Add --related to erase it too\n",
             (unsigned long long)count, count == 1 ? "" : "s",
-            search->related.ids.size > 0 ? "linked payments" : "accounts under this id");
+            search->related.ids.size > 0 ? "linked payments" : "related accounts");
     }
     return end;
 }
@@ -571,6 +582,7 @@ static enum client_exit search_run(struct console *console, struct search *searc
         summary_print(console, search);
     }
     end = end == CLIENT_DONE ? remains_report(console, search) : end;
+    related_strangers_print(console, &search->related);
     return end == CLIENT_DONE && search->not_erasable > 0 ? CLIENT_REFUSED : end;
 }
 

@@ -67,7 +67,7 @@ static const struct option due_options[] = {
 static const struct option erase_options[] = {
     {"--account", "PATTERN", false, "erase every record that names this account or pattern"},
     {"--payment", "PAYMENT", false, "erase this payment (id or reference) and its approvals"},
-    {"--related", NULL, false, "also erase linked payments, or the accounts under ACCOUNT:"},
+    {"--related", NULL, false, "also erase linked payments, or ACCOUNT:* and their credit"},
     {"--seq", "SEQ", false, "erase the record of this event"},
     {"--to", POINT_VALUE, false, "erase only up to this point; a date includes that day"},
     ZONE_OPTION,

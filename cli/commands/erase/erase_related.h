@@ -1,6 +1,10 @@
 /*
  * What an erasure usually concerns besides the payment or account that it names: the payments of
- * the same order, or the accounts under the same id.
+ * the same order, or the accounts under the same id and their expiring accounts.
+ *
+ * A search takes several passes over the events. The first pass reads those of `accounts`, which
+ * include the openings of their expiring accounts. Each further pass reads those of as many of
+ * these expiring accounts as one request can name.
  */
 #ifndef CLIENT_ERASE_RELATED_H
 #define CLIENT_ERASE_RELATED_H
@@ -8,13 +12,18 @@
 #include "cli/console/console.h"
 #include "ledger/model/reference.h"
 
-/* Each id in a list of patterns can add a pattern that is two bytes longer. */
-enum { RELATED_PATTERNS_BYTES = 4 * ACCOUNT_ID_BYTES_MAX };
+/* An account of each leg, with commas. What --account gives and adds is shorter. */
+enum { RELATED_PATTERNS_BYTES = LEGS_MAX * (ACCOUNT_ID_BYTES_MAX + 1) };
+enum { RELATED_SHOWN_MAX = 20 }; /* further records that keep their metadata are only counted */
 
 struct related {
     char accounts[RELATED_PATTERNS_BYTES];   /* the patterns to search; "": nothing is related */
     struct buffer ids;                       /* the order's payments so far; empty for accounts */
     char reference[REFERENCE_BYTES_MAX + 1]; /* of the order, as the ledger compares it */
+    struct buffer parties;                   /* the order's accounts, and their main accounts */
+    struct buffer credits;                   /* the expiring accounts that the first pass found */
+    size_t credits_first, credits_end;       /* those of this pass; both are 0 in the first */
+    struct buffer strangers; /* seqs with metadata that are linked, but have other accounts */
 };
 
 void related_init(struct related *related);
@@ -37,7 +46,21 @@ enum client_exit related_is_short(struct console *console, const struct related 
 enum client_exit related_list(struct console *console, struct related *related,
                               void (*take)(void *data, const struct value *payment), void *data);
 
-/* Takes the events of related->accounts, oldest first. */
+/* Goes back to the first pass. */
+void related_restart(struct related *related);
+/* Goes on to the next pass. False: there is none. */
+bool related_next(struct related *related);
+/* Writes the parameter `accounts` of event.list for this pass. */
+void related_filter_write(const struct related *related, struct json_writer *writer);
+
+/* Takes the events of this pass, oldest first. It is true in at most one pass for each event. */
 bool related_takes(struct related *related, const struct value *event);
+/* Whether a buffer has reached its bound, so that the search is incomplete. */
+bool related_failed(const struct related *related);
+/* Names the records that were passed over although they have the order's id or reference. */
+void related_strangers_print(struct console *console, const struct related *related);
+
+/* Whether the event opens someone else's credit, and names the patterns only in `expires_to`. */
+bool related_is_foreign(const char *patterns, const struct value *event);
 
 #endif
