@@ -6,19 +6,79 @@ harmless. It can be killed at any moment, and several copies can run at once. Wh
 payments wait until their rule's time is up and are then refused.
 """
 import argparse
+import codecs
+import csv
 import math
 import os
+import re
 import sys
 from pathlib import Path
 
 from payledger import Client, LedgerError, Refused
 from payledger.types import Payment, PaymentEvent
 
+ACCOUNT_OR_PATTERN = re.compile(r"[\w:.-]{1,64}|([\w:.-]{0,62}[:._-])?\*", re.ASCII)
+ACCOUNT_HEADER = re.compile(r"account([ _]id)?", re.IGNORECASE)
+
+
+class BadList(Exception):
+    """A line of the list could mean an account that the program would not block."""
+
+
+def read_lines(path: Path) -> list[str]:
+    """Ids are ASCII, so an unknown encoding either leaves them intact or makes them invalid."""
+    data = path.read_bytes()
+    encoding = ("utf-32" if data.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)) else
+                "utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else
+                "utf-8-sig")
+    return data.decode(encoding, errors="replace").splitlines()
+
+
+def account_in(cells: list[str], header: list[bool]) -> str:
+    """`header` is true for the column of the accounts, and is empty if the list has no header."""
+    if len(header) > 1 and len(cells) != len(header):
+        raise BadList(f"expected the {len(header)} cells of the header, but found {len(cells)}")
+    found = [cells[header.index(True)]] if len(header) > 1 else [cell for cell in cells if cell]
+    if len(found) > 1:
+        raise BadList("cannot tell which cell is the account. Write one account a line, or begin "
+                      'the list with a header that names one column "account"')
+    if not ACCOUNT_OR_PATTERN.fullmatch(found[0]):
+        raise BadList(f"{found[0][:80]!a} is neither an account id nor a pattern such as mule:*")
+    return found[0]
+
+
+def read_blocked(path: Path) -> list[str]:
+    """Returns the ids and patterns of the list, or raises BadList."""
+    lines = read_lines(path)
+    separator = re.search("[,;\t]", "".join(lines))
+    blocked: list[str] = []
+    header: list[bool] = []
+    for number, line in enumerate(lines, 1):
+        try:
+            # Each line is parsed alone, so that a stray quote cannot hide the following lines.
+            row = next(csv.reader([line], delimiter=separator[0] if separator else ",",
+                                  skipinitialspace=True, strict=True))
+            cells = [cell.strip() for cell in row]
+            named = [bool(ACCOUNT_HEADER.fullmatch(cell)) for cell in cells]
+            if not blocked and not header and sum(named) == 1:
+                header = named
+                if len(cells) == 1:  # a header of one column could also be an id
+                    blocked.append(cells[0])
+            elif any(cells):
+                blocked.append(account_in(cells, header))
+        except csv.Error as error:
+            raise BadList(f"{path}, line {number}: check the quotes ({error})") from None
+        except BadList as error:
+            raise BadList(f"{path}, line {number}: {error}") from None
+    return blocked
+
 
 def is_fraud(payment: Payment | PaymentEvent, blocked: Path) -> bool:
     """Put your own check here. The payment has its legs, reference and metadata."""
-    accounts = blocked.read_text(encoding="utf-8").split()
-    return any(leg["credit"] in accounts for leg in payment["legs"])
+    accounts = {one.lower() for one in read_blocked(blocked)}  # spreadsheets capitalize cells
+    prefixes = tuple(one[:-1] for one in accounts if one.endswith("*"))
+    payees = [leg["credit"].lower() for leg in payment["legs"]]
+    return any(payee in accounts or payee.startswith(prefixes) for payee in payees)
 
 
 def decide(client: Client, payment: Payment | PaymentEvent, blocked: Path) -> None:
@@ -43,15 +103,16 @@ def serve(client: Client, blocked: Path) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("blocked", type=Path, help="a file of account ids, one a line")
+    parser.add_argument("blocked", type=Path, help="a file of account ids or patterns, one a line")
     parser.add_argument("nodes", nargs="*", help="default: PAYLEDGER_NODES")
     args = parser.parse_args()
     if not os.environ.get("PAYLEDGER_KEY"):
         parser.error("set PAYLEDGER_KEY to the key of an approver")
     with Client(args.nodes or None, timeout=math.inf) as client:  # wait out any outage
         try:
+            read_blocked(args.blocked)  # report a bad list before a payment depends on it
             serve(client, args.blocked)
-        except (LedgerError, OSError) as error:
+        except (BadList, LedgerError, OSError) as error:
             sys.exit(str(error))
 
 
