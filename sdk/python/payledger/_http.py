@@ -45,8 +45,12 @@ def _resolve(host: str, port: int, deadline: float) -> list[Any]:
         look_up()
     except ValueError:
         thread = threading.Thread(target=look_up, name="payledger-resolve", daemon=True)
-        thread.start()
-        thread.join(_left(deadline))
+        try:
+            thread.start()
+        except RuntimeError:  # no thread can start, so only the resolver's own timeout applies
+            look_up()
+        else:
+            thread.join(_left(deadline))
     if not found:
         raise socket.timeout
     if isinstance(found[0], Failure):
