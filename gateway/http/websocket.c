@@ -1,8 +1,9 @@
 /*
  * WebSocket messages. The head of each frame is gathered first and judged by the two rules that
  * wslay leaves to its caller (the masking bit, and the announced length against our bound), then
- * wslay reads head and payload, checks the head's form and removes the mask. Data frames are joined
- * into `message`, control frames into `control`.
+ * wslay reads head and payload, and checks the head's form. This file unmasks data frames itself,
+ * and wslay unmasks only control frames. Data frames are joined into `message`, control frames into
+ * `control`.
  *
  * The first failure ends reading: one close frame with the code of the rule that was broken.
  */
