@@ -154,6 +154,7 @@ static enum status special_add(struct ledger *ledger, const struct item *item, u
         payment->short_form = false;
         payment->divided = false;
         payment->legs_count = 0;
+        payment->step = STEP_NONE; /* a step without legs can have nothing but its id */
     }
     outcome_add(item->request, outcome);
     payment_write(&item->request->outcomes, payment);

@@ -2,7 +2,9 @@
 import asyncio
 
 from book import Book, fresh, posted
-from client import balances, new_id, payment
+from cards import opened, programme, rule, user
+from client import balances, leg, legs_payment, new_id, payment
+from dev_node import follow
 from harness import case
 
 ITEMS_MAX = 8192
@@ -292,3 +294,23 @@ async def an_atomic_batch_must_fit_one_entry(run):
     await client.refused("payment.get", {"id": items[0]["id"]}, "not_found")
     rows = await batch(client, "atomic", items[:200])
     assert codes(rows) == ["posted"] * 200
+
+
+@case(60)
+async def a_long_response_can_repeat_an_approved_refund(run):
+    """Past 16 MiB of results, the ledger leaves out the legs of a refund."""
+    async with programme(run) as node:
+        names = [f"{number:064}" for number in range(64)]
+        for name in names:
+            await opened(node, name)
+        eve = await user(node, "eve", ["*"], role="read")
+        await rule(node, "large", 10, "payment", debit="shop", approvers=["eve"])
+        wide = legs_payment(*(leg("bank", name, 1) for name in names))
+        sale = payment("ann", "shop", 20)
+        filler, refund = follow("refund", wide), follow("refund", sale)
+        await node.pay(wide, filler, sale, refund)
+        await eve.call("payment.approve", {"id": refund["id"]})
+        items = [filler] * 2500 + [refund]
+        done = await node.call("payment.batch", {"mode": "independent", "items": items}, 30)
+        last = done["results"][-1]["result"]
+        assert (last["id"], last["status"], last["replayed"]) == (refund["id"], "posted", True)
