@@ -3,6 +3,7 @@
 #include "base/text/amount.h"
 #include "cli/batch/batch_file.h"
 #include "cli/commands/verbs.h"
+#include "ledger/model/extras.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -95,10 +96,11 @@ struct requests {
     struct message_reader *reader;
     uint64_t line;
     uint64_t done, refused;
+    struct text recovered; /* the line's payment id if `payledgerd missing` has marked it */
 };
 
 /* The method of a line, with its params in console->params; false where it is no request. */
-static bool line_read(struct console *console, const struct requests *requests, struct text line,
+static bool line_read(struct console *console, struct requests *requests, struct text line,
                       char method[METHOD_BYTES_MAX + 1])
 {
     struct failure failure = {0};
@@ -115,6 +117,10 @@ static bool line_read(struct console *console, const struct requests *requests, 
     memcpy(method, name.data, name.size);
     method[name.size] = '\0';
     nulls_warn(console, method, params);
+    int64_t until_ns = 0;
+    const bool is_marked =
+        time_parse(member_text(params, "valid_until"), &until_ns) && pinned_flags(until_ns) != 0;
+    requests->recovered = is_marked ? member_text(params, "id") : TEXT("");
     const struct text source = value_source(params);
     buffer_clear(&console->params);
     write_bytes(&console->params, source.data, source.size);
@@ -128,6 +134,18 @@ static bool line_read(struct console *console, const struct requests *requests, 
 static bool may_be_done_yet(const struct reply *reply)
 {
     return reply->retryable || reply->rpc_number == code_info(CODE_NOT_ALLOWED)->rpc_number;
+}
+
+/*
+ * A recovered request may differ from the pending payment that has its id, for example by metadata
+ * that was erased. The requests behind it still need that payment's money.
+ */
+static enum client_exit mismatch_end(struct console *console, struct text id)
+{
+    struct reply reply;
+    console_param(console, "id", id);
+    const enum client_exit end = console_call(console, "payment.get", &reply);
+    return end == CLIENT_DONE ? payment_end(console, reply.result) : end;
 }
 
 /* Another refusal does not end the file: what comes behind it may have nothing to do with it. */
@@ -154,6 +172,10 @@ static enum client_exit line_send(struct console *console, struct requests *requ
         (void)fprintf(console->errors, "line %llu was refused\n",
                       (unsigned long long)requests->line);
         requests->refused++;
+        if (reply.result == NULL && requests->recovered.size > 0 &&
+            text_equal(member_text(member(reply.data, "original"), "status"), TEXT("pending"))) {
+            return mismatch_end(console, requests->recovered);
+        }
         return reply.result == NULL && may_be_done_yet(&reply) ? CLIENT_REFUSED : CLIENT_DONE;
     }
     return end;

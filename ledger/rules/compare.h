@@ -16,8 +16,8 @@
 #ifndef LEDGER_COMPARE_H
 #define LEDGER_COMPARE_H
 
-#include "base/system/clock.h"
 #include "ledger/model/command.h"
+#include "ledger/model/extras.h"
 #include "ledger/model/state.h"
 
 /* The first field that differs; FIELD_NONE: they are the same. */
@@ -29,20 +29,6 @@ struct difference {
 /* request: resolved on the same view, currencies as given; seen: with the numbers of its time. */
 struct difference compare_command(struct view *view, const struct command *request,
                                   const struct command *seen);
-
-/* What a recovery has stated because the client left it open. The request's `valid_until` is
- * TIME_NS_MAX minus these flags. */
-enum {
-    PINNED_TIME = 1,    /* the effective time, or the length of a hold */
-    PINNED_AMOUNTS = 2, /* of a capture or refund */
-};
-
-static inline uint32_t pinned_flags(int64_t valid_until_ns)
-{
-    return valid_until_ns >= TIME_NS_MAX - (PINNED_TIME | PINNED_AMOUNTS)
-               ? (uint32_t)(TIME_NS_MAX - valid_until_ns)
-               : 0;
-}
 
 static inline bool payment_is_recovered(const struct payment *payment)
 {

@@ -1,6 +1,7 @@
 """A development node whose clock can be moved, and whose last payments can be lost."""
 import asyncio
 import contextlib
+import datetime
 import json
 import os
 import pathlib
@@ -49,7 +50,7 @@ class Node:
         done = subprocess.run([self.run.binary("payledger"), "--node", self.address, *words],
                               input="".join(f"{line}\n" for line in lines), capture_output=True,
                               text=True, env={**os.environ, "HOME": str(self.folder)})
-        assert done.returncode == status, done
+        assert status in (None, done.returncode), done
         return done
 
     async def clock(self, time):
@@ -135,6 +136,10 @@ async def december(run):
         await node.pay(payment("bank", "ann", 1000))
         await node.mark()
         yield node
+
+
+def time_of(text):
+    return datetime.datetime.fromisoformat(text[:19])
 
 
 def follow(kind, original, **more):

@@ -11,20 +11,20 @@ import shutil
 import subprocess
 
 from backups import Backup, prepared
+from cards import START, grant, opened, programme, state, user
 from client import legs_payment, payment
 from command_line import pay_tool
-from dev_node import CREATE, JANUARY, december, follow, temporary
+from dev_node import CREATE, JANUARY, december, follow, temporary, time_of
 from exit_statuses import DATA_STATUS
 from harness import case
 from missing_tool import send
+from old_disk import PENDING_STATUS, approve, call, logins, recover_by_the_runbook
+from random_books import APPROVERS, History, stamp
 from releases import FOURTH
 from restricted_users import key_of, user_params
+from runbooks import section
 
 DAY_S = 86400
-
-
-def time_of(text):
-    return datetime.datetime.fromisoformat(text[:19])
 
 
 @case(60)
@@ -400,3 +400,146 @@ async def a_second_set_of_histories_comes_back(run):
 @case(120, long_only=True, sanitized=False)
 async def a_third_set_of_histories_comes_back(run):
     await recover_histories(run, 34)
+
+
+SOON = START.replace("12:00", "12:10")
+
+
+async def needs_eve(node, debit):
+    await node.call("rule.create", {"id": debit, "debit": debit, "currency": "EUR", "max": "50",
+                                    "approvers": ["eve"]})
+
+
+async def approvals(node):
+    """eve approves what ann or shop pay above 50. ben has nothing."""
+    await opened(node, "ben")
+    eve = await user(node, "eve", ["*"], role="read")
+    for name in ("ann", "shop"):
+        await needs_eve(node, name)
+    return {"eve": eve}
+
+
+def paying(credit, amounts, **more):
+    return legs_payment(*({"debit": debit, "credit": credit, "amount": str(amount), **more}
+                          for debit, amount in amounts.items()))
+
+
+async def stops_for_each(node, waiting, last_status=0):
+    """Sends one file until it reaches its end, and approves a payment after each stop."""
+    requests, eve = node.missing().stdout, await logins(node, "eve")
+    for one in waiting:
+        for _ in range(2):
+            assert f"approve {one['id']}" in call(node, requests, PENDING_STATUS).stderr
+        await approve(eve, one["id"])
+    call(node, requests, last_status)
+    call(node, node.missing().stdout, last_status)
+    assert node.differences() == {}
+
+
+@case(60)
+async def call_stops_at_each_form_of_payment_whose_approval_was_lost(run):
+    async with programme(run) as node:
+        eve = await approvals(node)
+        await grant(node, "bonus", 30, pays="*")
+        sale = paying("shop", {"ben": 9, "ann": 1, "fees": 5}, up_to=True)
+        sale["legs"].append({"debit": "bank", "credit": "shop", "amount": "200"})
+        parts = paying("shop", {"bank": 100, "promo": 50})
+        waiting = [
+            payment("ann", "ben", 60),
+            payment("ann", "ben", 60, up_to=True),
+            payment("ann", "ben", 90, use_expiring=True),
+            payment("ann", "ben", 60, conditions=[{"account": "ann", "min": "0"}]),
+            payment("ann", "ben", 60, use_expiring=True, force=True, effective_at=START),
+            {**paying("ben", {"fees": 9, "ann": 99}, up_to=True), "total": "60"},
+            follow("refund", parts, amount="70"), follow("refund", sale)]
+        await node.pay(sale, parts)
+        assert {one["status"] for one in await node.pay(*waiting)} == {"pending"}
+        await node.mark()
+        for one in waiting[:6]:
+            await approve(eve, one["id"])
+            await node.pay(payment("ben", "fees", (await state(node, "ben"))[0] - 5))
+        for one in waiting[6:]:
+            await approve(eve, one["id"])
+        await node.pay(follow("refund", waiting[5], amounts=["0", "5"]))  # it keeps its leg of 0
+        await node.lose(SOON)
+        await stops_for_each(node, waiting)
+        await node.pay(*waiting)
+
+
+@case(60)
+async def call_stops_at_a_pending_payment_that_its_request_cannot_match(run):
+    """One has lost its metadata to an erasure, and clients have sent the others again."""
+    async with programme(run) as node:
+        eve = await approvals(node)
+        erased = payment("ann", "ben", 60, metadata={"name": "MARKER"})
+        sweep, free = (payment(name, "ben", 60, up_to=True) for name in ("ann", "fees"))
+        await node.pay(payment("bank", "fees", 60), erased)
+        await node.mark()
+        for one in erased, sweep, free:
+            await node.pay(one)
+            await approve(eve, one["id"])
+            await node.pay(payment("ben", "bank", 60))
+        node.tool("erase", "--payment", erased["id"], "--yes")
+        await node.lose(SOON)
+        await needs_eve(node, "fees")
+        await node.pay(sweep, free)
+        assert "MARKER" not in node.missing().stdout
+        other = [{"method": CREATE, "params": one}
+                 for one in ({**erased, "amount": "61"}, payment("bank", "shop", 1))]
+        assert "1 done, 1 refused" in call(node, "\n".join(map(json.dumps, other)), 1).stderr
+        await stops_for_each(node, (erased, sweep, free), last_status=1)
+
+
+@case(60)
+async def only_the_comparison_shows_that_nothing_is_missing(run):
+    async with december(run) as node:
+        await node.pay(payment("ann", "shop", 1), payment("ann", "shop", 2, effective_at=JANUARY))
+        await node.lose(JANUARY)
+        requests = node.missing().stdout
+        await node.recover()
+        assert node.missing().stdout == requests != ""
+        assert "`--compare`" in section("recovery.md#preserved-ledgers")
+
+
+@case(60)
+async def the_guide_settles_what_expired_credit_took_with_it(run):
+    async with programme(run) as node:
+        await grant(node, "bonus", 30)
+        await node.mark()
+        hold = payment("ann", "shop", 50, use_expiring=True, hold_seconds=DAY_S)
+        parts = [follow("capture", hold, amount="20", keep=True) for _ in range(2)]
+        cash = payment("bank", "ann", 100)
+        await node.pay(hold, *parts)
+        await node.call("payment.batch", {"mode": "atomic",
+                                          "items": [cash, payment("promo", "bonus", 10)]})
+        different, _ = await recover_by_the_runbook(node, "2101-01-02T00:00:00Z", ())
+        assert cash["id"] not in different and (await node.call(CREATE, cash))["replayed"]
+        assert all("original_differs" in different[one["id"]] for one in parts), different
+
+
+async def mixed_recovery(node, seed):
+    history = History(node, seed)
+    await history.open()
+    await history.steps(history.random.randrange(10, 60), decisions=2)
+    await node.mark()
+    history.sent.clear()
+    await history.steps(history.random.randrange(20, 90), decisions=8)
+    delay = datetime.timedelta(history.random.choice((0, 0, 1, 4, 40)), hours=6)
+    # Unrelated payments share references here, and the guide takes those for the same payment.
+    resent = [one for one in history.sent
+              if seed % 3 == 0 and "reference" not in str(one) and history.one_in(4)]
+    return await recover_by_the_runbook(node, stamp(history.now + delay), APPROVERS, resent)
+
+
+@case(120)
+async def histories_of_all_fields_come_back_by_the_runbook(run):
+    first, results = random.randrange(10**9), []
+    for seed in range(first, first + run.rounds(6, 24)):
+        async with temporary(run) as node:
+            try:
+                results.append(await mixed_recovery(node, seed))
+            except AssertionError as error:
+                raise AssertionError(f"history {seed}: {error}") from error
+    differences, stops = sum(len(one) for one, _ in results), sum(one for _, one in results)
+    run.note(f"{len(results)} histories: {stops} approvals, {differences} differences settled")
+    assert differences > 0 and stops > 0

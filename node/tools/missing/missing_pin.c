@@ -17,12 +17,26 @@ bool pin_is_marked(const struct value *payment)
            pinned_flags(until_ns) != 0;
 }
 
+void pin_mark(struct payment *payment, uint32_t pinned)
+{
+    payment->has_valid_until = true;
+    payment->valid_until_ns = TIME_NS_MAX - pinned;
+}
+
+struct command pin_in_time(const struct command *command)
+{
+    struct command copy = *command;
+    copy.payment.has_valid_until = payment_is_recovered(&copy.payment);
+    return copy;
+}
+
 static void event_take(void *data, const struct value *event)
 {
     struct pins *pins = data;
     struct uuid id;
     if (!pin_is_marked(event) && uuid_parse(missing_text(event, "id"), &id)) {
-        write_bytes(&pins->resent, &id, sizeof(id));
+        const bool waited = value_member(event, "pending_seq") != NULL;
+        write_bytes(waited ? &pins->waited : &pins->resent, &id, sizeof(id));
     }
 }
 
@@ -31,14 +45,17 @@ bool pins_open(struct pins *pins, struct missing *missing, uint64_t common)
     static const char *const types[] = {"payment.posted", "payment.held", "payment.raised",
                                         "payment.pending", NULL};
     buffer_init(&pins->resent, MISSING_TABLE_BYTES_MAX);
+    buffer_init(&pins->waited, MISSING_TABLE_BYTES_MAX);
     return missing_now(missing, &pins->now_ns) &&
            missing_events(missing, common, types, event_take, pins) &&
-           missing_table_sort(&pins->resent, sizeof(struct uuid));
+           missing_table_sort(&pins->resent, sizeof(struct uuid)) &&
+           missing_table_sort(&pins->waited, sizeof(struct uuid));
 }
 
 void pins_close(struct pins *pins)
 {
     buffer_deinit(&pins->resent);
+    buffer_deinit(&pins->waited);
 }
 
 static uint64_t seconds_left(int64_t time_ns, int64_t ends_ns, int64_t now_ns)
@@ -54,6 +71,10 @@ static uint64_t seconds_left(int64_t time_ns, int64_t ends_ns, int64_t now_ns)
 void pin_payment(const struct pins *pins, int64_t time_ns, int64_t ends_ns, uint64_t seconds_min,
                  struct payment *payment)
 {
+    if (missing_table_find(&pins->waited, sizeof(struct uuid), &payment->id) != NULL) {
+        pin_mark(payment, PINNED_TIME);
+        return;
+    }
     if (missing_table_find(&pins->resent, sizeof(struct uuid), &payment->id) != NULL) {
         return;
     }
@@ -71,7 +92,6 @@ void pin_payment(const struct pins *pins, int64_t time_ns, int64_t ends_ns, uint
         payment->hold_seconds = seconds;
     }
     if (pinned != 0) {
-        payment->has_valid_until = true;
-        payment->valid_until_ns = TIME_NS_MAX - pinned;
+        pin_mark(payment, pinned);
     }
 }

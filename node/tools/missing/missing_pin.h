@@ -11,6 +11,7 @@
 struct pins {
     int64_t now_ns;       /* the cluster's ledger time */
     struct buffer resent; /* sorted ids that the cluster has accepted without the mark */
+    struct buffer waited; /* the same for those that needed approval there */
 };
 
 /* Reads what the cluster accepted after seq `common`. False: an error was printed. Call pins_close
@@ -20,6 +21,16 @@ void pins_close(struct pins *pins);
 
 /* Whether a payment in a response of the cluster has the mark. */
 bool pin_is_marked(const struct value *payment);
+
+/*
+ * Marks a request with the flags of extras.h. `payledger call` stops at a marked request whose id
+ * is pending, so one whose id has needed approval in the cluster is marked although nothing in it
+ * is pinned. Those flags are never stored, because the id is consumed.
+ */
+void pin_mark(struct payment *payment, uint32_t pinned);
+
+/* A copy without its client's `valid_until`: a payment that was in time then is in time now. */
+struct command pin_in_time(const struct command *command);
 
 /*
  * Pins a payment that the old ledger accepted at `time_ns`. One that its client has sent again

@@ -141,14 +141,6 @@ static void change_tell(struct requests *requests, uint64_t seq, const struct co
     }
 }
 
-/* A payment that was in time then is so now: what a retry says of it does not count (compare.h). */
-static struct command in_time(const struct command *command)
-{
-    struct command copy = *command;
-    copy.payment.has_valid_until = payment_is_recovered(&copy.payment);
-    return copy;
-}
-
 /*
  * A refused payment must stay so: who pays under a new id once the old one is refused, as files of
  * payments do, would else find the old one free, and pay twice. One that is too late is refused.
@@ -170,8 +162,12 @@ static void together_add(void *data, uint64_t seq, const struct command *command
     if (!obstacles_lift(requests->obstacles, &command->payment)) {
         requests->failed = true;
     }
-    struct command again = in_time(command);
-    if (!missing_amounts_fix(&requests->dropped, &again.payment)) {
+    struct command again = pin_in_time(command);
+    if (again.payment.step == STEP_APPROVE &&
+        requests->decision->wait.first_seq <= requests->common) {
+        /* The cluster has decided the same amounts, and replays only the client's own request. */
+        payment_as_asked(&again.payment);
+    } else if (!missing_amounts_fix(&requests->dropped, &again.payment)) {
         requests->together_broken = true;
     }
     if (requests->together_count == 0) {
@@ -305,7 +301,9 @@ static void posted_use(struct requests *requests, uint64_t seq, const struct com
         requests->together_grown = true;
     }
     struct command again = *command;
-    if (!is_known) {
+    if (is_known) {
+        pin_mark(&again.payment, PINNED_TIME);
+    } else {
         request_pin(requests, &hold, way, &again.payment);
     }
     if (payment->kind == KIND_CAPTURE && way != BACK_BEHIND_ITS_HOLD &&
@@ -375,7 +373,7 @@ static void approved_use(struct requests *requests, uint64_t seq, const char *id
         posted_use(requests, seq, command, there != NULL && !pin_is_marked(there));
         return;
     }
-    struct command again = in_time(command);
+    struct command again = pin_in_time(command);
     pin_payment(&(struct pins){.now_ns = 0}, requests->decision->time_ns, 0, 0, &again.payment);
     again.payment.has_valid_until = false; /* no client retries the new id */
     (void)missing_amounts_fix(&requests->dropped, &again.payment);
