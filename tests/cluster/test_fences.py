@@ -9,7 +9,7 @@ from harness import case
 from health import all_spare
 from lmdb_pages import ledger_path
 from membership import add_nodes, join
-from raft_files import Ledger
+from raft_files import Ledger, closed_segments, raft_dir
 from rollback import put_back
 from state_transfer import Weight
 from waits import proceed, reported_wait
@@ -21,22 +21,30 @@ LOST_ELECTIONS = 8
 LOST_INDEX_MAX = 120
 
 
+async def older_copies_make(ledger):
+    await ledger.stop()
+    for number in (2, 3):
+        shutil.copytree(ledger.cluster.data_dir(number), f"{ledger.cluster.dir}/older{number}")
+
+
+def older_copies_put_back(cluster):
+    for number in (2, 3):
+        put_back(f"{cluster.dir}/older{number}", cluster.data_dir(number))
+        cluster.vouch(number, check=True)
+
+
 async def forked(run):
     """Nodes 2 and 3 go on from an older point. Node 1 is down, with a snapshot beyond it."""
     ledger = await Ledger.start(run, payments=3, raft="snapshot_mb = 1\nsnapshot_trailing = 2")
     cluster = ledger.cluster
-    await ledger.stop()
-    for number in (2, 3):
-        shutil.copytree(cluster.data_dir(number), f"{cluster.dir}/older{number}")
+    await older_copies_make(ledger)
     cluster.start()
     client = await run.client(cluster, await cluster.wait_leader())
     await Weight(ledger.book, ledger.account).add(client, 2)
     await ledger.logged(1, "snapshot index=")
     lost_seq, _ = await cluster.wait_equal()
     await ledger.stop()
-    for number in (2, 3):
-        put_back(f"{cluster.dir}/older{number}", cluster.data_dir(number))
-        cluster.vouch(number, check=True)
+    older_copies_put_back(cluster)
     cluster.start(2, 3)
     ledger.paid = 3
     await ledger.pay(5)
@@ -85,12 +93,12 @@ async def only_the_later_history_offers_to_go_on(run):
 def snapshots(cluster, number):
     """The term and index of each, in libraft's order."""
     return sorted(tuple(map(int, path.name.split("-")[1:3]))
-                  for path in pathlib.Path(cluster.data_dir(number), "raft").glob("snap*.meta"))
+                  for path in raft_dir(cluster, number).glob("snap*.meta"))
 
 
 def log_start(cluster, number):
-    return min((int(path.name.split("-")[0])
-                for path in pathlib.Path(cluster.data_dir(number), "raft").glob("0*")), default=0)
+    return min((int(path.name.split("-")[0]) for path in closed_segments(cluster, number)),
+               default=0)
 
 
 def last_term(cluster, number):
@@ -101,9 +109,7 @@ async def elections_are_lost(run):
     """Node 1 is down, and seems only to lag. Its snapshots have later terms than the others'."""
     ledger = await Ledger.start(run, payments=3, raft="snapshot_seconds = 1")
     cluster = ledger.cluster
-    await ledger.stop()
-    for number in (2, 3):
-        shutil.copytree(cluster.data_dir(number), f"{cluster.dir}/older{number}")
+    await older_copies_make(ledger)
     for _ in range(LOST_ELECTIONS):
         before = snapshots(cluster, 1)[-1:]
         cluster.start()
@@ -112,9 +118,7 @@ async def elections_are_lost(run):
             return snapshots(cluster, 1)[-1:] != before
         await wait_until("node 1 to take a snapshot", 30, stored)
         await ledger.stop()
-    for number in (2, 3):
-        put_back(f"{cluster.dir}/older{number}", cluster.data_dir(number))
-        cluster.vouch(number, check=True)
+    older_copies_put_back(cluster)
     cluster.raft = "snapshot_mb = 1\nsnapshot_trailing = 2"
     cluster.write_config()
     cluster.start(2, 3)
