@@ -16,7 +16,7 @@
 
 struct gateway;
 
-enum { PROBLEMS_MAX = 232, PROBLEM_TEXT_BYTES = 160, SUMMARY_BYTES = 576 };
+enum { PROBLEMS_MAX = 232, PROBLEM_TEXT_BYTES = 240, SUMMARY_BYTES = 656 };
 
 /* Why a node cannot rely on its link to a peer. The values are sent between nodes. */
 enum link_fault { LINK_SOUND, LINK_DOWN, LINK_NO_RECONNECT, LINK_NO_TRUST };

@@ -25,7 +25,10 @@ static int64_t payments_stopped(const struct seen *seen, const struct cluster_no
 {
     (void)node;
     append(text, PROBLEM_TEXT_BYTES, "%s", seen->status->summary);
-    char *stop = strrchr(text, '.'); /* a longer summary is cut after a whole sentence */
+    char *stop = NULL; /* a longer summary is cut after a whole sentence */
+    for (char *at = strstr(text, ". "); at != NULL; at = strstr(at + 1, ". ")) {
+        stop = at;
+    }
     if (stop != NULL && strlen(seen->status->summary) >= PROBLEM_TEXT_BYTES) {
         stop[1] = '\0';
     }

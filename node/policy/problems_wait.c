@@ -18,6 +18,15 @@ static uint32_t awaited_by(const struct cluster_node *node)
     return awaited != 0 ? awaited : gauge_of(node, METRIC_UNHEARD_NODE);
 }
 
+/* Status cannot tell the wait after a power cut from those that have no end. */
+static const char *wait_end(const struct cluster_node *node)
+{
+    const struct node_report *report = &node->report;
+    return report->settings_count > SHARED_PEER_WAIT && report->settings[SHARED_PEER_WAIT] == 0
+               ? ""
+               : ". After a power cut, the wait may end by itself, with the same risk";
+}
+
 static int copy_wait_write(const struct cluster_node *node, char text[PROBLEM_TEXT_BYTES])
 {
     const uint32_t copied = gauge_of(node, METRIC_COPIED_NODE);
@@ -38,8 +47,8 @@ static int copy_wait_write(const struct cluster_node *node, char text[PROBLEM_TE
     return snprintf(
         text, PROBLEM_TEXT_BYTES,
         "node %u waits for node %u: start it, run `payledgerd moved` on node %u if its "
-        "copy is current, or risk losing payments with `payledgerd proceed --without %u`",
-        node->id, absent, copied, absent);
+        "copy is current, or risk losing payments with `payledgerd proceed --without %u`%s",
+        node->id, absent, copied, absent, wait_end(node));
 }
 
 bool problems_vote_wait(const struct cluster_status *status, const struct cluster_node *node,
@@ -80,13 +89,13 @@ bool problems_vote_wait(const struct cluster_status *status, const struct cluste
         return snprintf(
                    text, PROBLEM_TEXT_BYTES,
                    "node %u waits for the log of node %u: check that node's connections, or %s "
-                   "on node %u and risk losing payments",
-                   node->id, absent, remedy, node->id) > 0;
+                   "on node %u and risk losing payments%s",
+                   node->id, absent, remedy, node->id, wait_end(node)) > 0;
     }
     return snprintf(text, PROBLEM_TEXT_BYTES,
                     "node %u must wait until node %u returns: start node %u, or %s on node %u and "
-                    "risk losing payments",
-                    node->id, absent, absent, remedy, node->id) > 0;
+                    "risk losing payments%s",
+                    node->id, absent, absent, remedy, node->id, wait_end(node)) > 0;
 }
 
 bool problems_agreement_wait(const struct cluster_status *status, const struct cluster_node *node,

@@ -7,6 +7,7 @@ import uuid
 from book import posted
 from client import payment
 from cluster import free_ports, wait_until
+from command_line import pay_tool
 from harness import case
 from health import all_spare, problems, shown
 from lmdb_pages import ledger_path
@@ -14,12 +15,14 @@ from proxy import Proxy
 from raft_files import Ledger, batches, open_segment, overwrite, raft_dir, tear
 from releases import FIFTH, release_build
 from rollback import put_back
+from runbooks import section
 from waits import proceed, reboot, reported_wait
 
 REAL_TIMEOUTS = True
 
 NO_END = "peer_wait_seconds = 0"
 GOES_ON = "going on without node"
+MAY_END = "After a power cut, the wait may end by itself, with the same risk"
 
 
 async def last_write_dropped(run, raft):
@@ -74,6 +77,7 @@ async def the_wait_after_a_power_cut_outlasts_restarts(run):
     pathlib.Path(cluster.data_dir(2), "proceed-without-1").touch()  # of a killed command
     cluster.start(2)
     assert await reported_wait(cluster, 2, "vote_withheld", 1) == 2
+    assert MAY_END not in (await cluster.status(2))["summary"]
     cluster.start(1)
     await ledger.check()
     assert GOES_ON not in cluster.log_text(2)
@@ -106,6 +110,28 @@ async def the_wait_after_a_power_cut_expires(run):
     cluster.start(2, 3)
     await ledger.check()
     assert f"{GOES_ON} 1" in cluster.log_text(2)
+
+
+@case(90)
+async def status_says_that_the_wait_after_a_power_cut_may_end(run):
+    ledger = await Ledger.start(run, raft="peer_wait_seconds = 3600")
+    cluster = ledger.cluster
+    cluster.kill(3)
+    await cluster.wait_leader()
+    await ledger.pay()
+    cluster.kill(1, 2)
+    reboot(cluster, 1, 2)
+    cluster.start(1, 3)
+    await shown(cluster, 1, "its wait", lambda status: 1 in problems(status, "vote_withheld"))
+    await reported_wait(cluster, 1, "vote_withheld", 2)
+    printed = pay_tool(cluster, "status", node=1, status=1).stdout
+    first = printed.splitlines()[0]
+    assert first.startswith("Payments have stopped. Node 1 must wait until node 2 returns"), first
+    assert MAY_END in first and "Payments up to seq" in first, first
+    assert first.endswith("was removed or is only cut off."), first
+    assert "proceed --config cluster.conf --node 1 --without 2" in printed, printed
+    assert problems(await cluster.status(1), "vote_withheld")[1].endswith(MAY_END)
+    assert f"| `{GOES_ON}` in a log |" in section("recovery.md#choose-a-runbook")
 
 
 @case(60)

@@ -82,7 +82,6 @@ WITHOUT_TEST = {
     "node/datadir/run_marker.c": "tests/cluster/test_unclean_stop.py",
     "node/datadir/proceed_request.c": "tests/cluster/test_unclean_stop.py",
     "node/tools/proceed.c": "tests/cluster/test_unclean_stop.py",
-    "node/policy/problems_wait.c": "tests/cluster/test_unclean_stop.py",
     "node/recovery/agreed.c": "tests/cluster/test_agreement.py",
     "node/datadir/agreed_marker.c": "tests/cluster/test_agreement.py",
     "node/cluster/proceed.c": "tests/cluster/test_agreement.py",
