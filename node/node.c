@@ -178,7 +178,7 @@ static void on_tick(uv_timer_t *handle)
     if (membership_is_removed(node) && node->stop == STOP_NO) {
         stop_begin(node);
     }
-    expiry_tick(&node->expiry, now_ns, clock_wall_ns(node->clock));
+    expiry_tick(&node->expiry, now_ns, clock_wall_ns(node->clock), &node->metrics);
     footprint_tick(node, now_ns);
     backup_service_tick(node, now_ns);
     config_watch_tick(node, now_ns);

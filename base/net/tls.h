@@ -52,12 +52,21 @@ const char *tls_context_objection(const struct tls_context *context, bool has_pe
  */
 const char *tls_context_trial(struct tls_context *context);
 
+enum { TLS_CAS_MAX = 101 }; /* OpenSSL verifies up to 100 intermediate CAs and the root */
+
+struct tls_validity {
+    int64_t end_s;
+    int64_t lifetime_s; /* 0: unknown */
+};
+
 /* When the own certificate and that of its CA end: seconds since 1970; 0: there is none. */
 struct tls_ends {
     int64_t own_begin_s; /* of the context's certificate; 0 without one */
     int64_t own_s;
     int64_t ca_s;   /* the earliest of the root and the intermediate CAs */
     uint64_t chain; /* a fingerprint of all these certificates */
+    uint32_t cas_count;
+    struct tls_validity cas[TLS_CAS_MAX];
     /* Left to the caller: whether it verified them for peers, and found more than wrong times. */
     bool has_peers, is_rejected;
 };
@@ -68,8 +77,9 @@ static inline int64_t tls_first_end_s(int64_t own_s, int64_t ca_s)
     return ca_s != 0 && ca_s < own_s ? ca_s : own_s;
 }
 
-#define TLS_KEY_MISMATCH "the key does not match the certificate"
-#define TLS_CA_REMEDY    "docs/operations/certificates.md#replace-the-ca"
+#define TLS_CERTIFICATE_REQUIRED "the other side requires a certificate"
+#define TLS_KEY_MISMATCH         "the key does not match the certificate"
+#define TLS_CA_REMEDY            "docs/operations/certificates.md#replace-the-ca"
 
 /*
  * From now on tls_open takes the certificates of `fresh`, which was opened with the same options

@@ -413,11 +413,13 @@ struct tls_ends tls_context_ends(const struct tls_context *context)
     X509_STORE_CTX *store = own_verify(context, X509_PURPOSE_SSL_SERVER, true);
     STACK_OF(X509) *chain = store != NULL ? X509_STORE_CTX_get0_chain(store) : NULL;
     STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context->ssl));
-    for (int i = 1; i < sk_X509_num(chain); i++) {
+    for (int i = 1; i < sk_X509_num(chain) && i <= TLS_CAS_MAX; i++) {
         const X509 *ca = ca_longest(sk_X509_value(chain, i), trusted);
         const int64_t end_s = seconds_of(X509_get0_notAfter(ca));
         ends.ca_s = ends.ca_s == 0 || end_s < ends.ca_s ? end_s : ends.ca_s;
         ends.chain += fingerprint_of(ca);
+        ends.cas[ends.cas_count++] =
+            (struct tls_validity){end_s, end_s - seconds_of(X509_get0_notBefore(ca))};
     }
     sk_X509_pop_free(trusted, X509_free);
     X509_STORE_CTX_free(store);

@@ -176,7 +176,11 @@
     METRIC(NEEDED_NODE, "payledger_needed_node", GAUGE,                                            \
            "Absent non-voter whose return can end the wait for a replaced disk, or 0")             \
     METRIC(KEY_MISMATCH, "payledger_key_mismatch", GAUGE,                                          \
-           "1 while the TLS key on disk does not match the certificate")
+           "1 while the TLS key on disk does not match the certificate")                           \
+    METRIC(CERTIFICATE_DUE_END, "payledger_certificate_due_end_timestamp_seconds", GAUGE,          \
+           "Expiry time of the certificate in the chain whose renewal is most urgent")             \
+    METRIC(CERTIFICATE_DUE_LIFETIME, "payledger_certificate_due_lifetime_seconds", GAUGE,          \
+           "Whole lifetime of that certificate")
 
 enum metric {
 #define METRIC_ENUM(name, text, kind, help) METRIC_##name,

@@ -8,7 +8,7 @@
 #include "base/net/tls.h"
 #include "base/system/metrics.h"
 
-enum expiry_state { EXPIRY_FAR, EXPIRY_NEAR, EXPIRY_PAST };
+enum expiry_state { EXPIRY_FAR, EXPIRY_NEAR, EXPIRY_URGENT, EXPIRY_PAST };
 
 struct expiry {
     struct tls_ends ends;
@@ -19,11 +19,11 @@ struct expiry {
 /* Other certificates, from now on; they are looked at with the next expiry_tick. */
 void expiry_set(struct expiry *expiry, const struct tls_ends *ends, struct metrics *metrics);
 
-/* Looks once an hour, and logs what must be told: a near end each day, one that is past each hour.
- */
-void expiry_tick(struct expiry *expiry, uint64_t now_ns, int64_t wall_ns);
+/* Publishes the most urgent certificate. Once an hour, it also logs what must be told: a near end
+ * each day, one that is past each hour. */
+void expiry_tick(struct expiry *expiry, uint64_t now_ns, int64_t wall_ns, struct metrics *metrics);
 
-/* end_s and now_s: seconds since 1970. */
-enum expiry_state expiry_state(int64_t end_s, int64_t now_s);
+/* Judges a certificate by its own lifetime. now_s: seconds since 1970. */
+enum expiry_state expiry_state(struct tls_validity validity, int64_t now_s);
 
 #endif

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/net/tls.h"
 #include "base/system/log.h"
+#include "node/config/expiry.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -147,14 +148,18 @@ static int64_t clock_off(const struct seen *seen, const struct cluster_node *nod
     return llabs(node->clock_offset_ns / NS_PER_MS);
 }
 
-/* Seconds since the end, which is mostly to come. */
+/* Releases before 0.6.2 report only the ends, so their certificates count as long-lived. */
 static int64_t certificate_ends(const struct seen *seen, const struct cluster_node *node,
                                 char *text)
 {
     const int64_t own_s = (int64_t)node->counters[METRIC_CERTIFICATE_END_NODE];
     const int64_t ca_s = (int64_t)node->counters[METRIC_CERTIFICATE_END_CA];
-    const bool is_ca = ca_s != 0 && ca_s <= own_s;
-    const int64_t past_s = seen->now->wall_ns / NS_PER_SECOND - (is_ca ? ca_s : own_s);
+    const int64_t due_s = (int64_t)node->counters[METRIC_CERTIFICATE_DUE_END];
+    const struct tls_validity due = {due_s != 0 ? due_s : tls_first_end_s(own_s, ca_s),
+                                     (int64_t)node->counters[METRIC_CERTIFICATE_DUE_LIFETIME]};
+    const bool is_ca = due.end_s == ca_s || due.end_s != own_s;
+    const int64_t now_s = seen->now->wall_ns / NS_PER_SECOND;
+    const int64_t past_s = now_s - due.end_s;
     if (own_s == 0) {
         return -NEVER;
     }
@@ -164,7 +169,7 @@ static int64_t certificate_ends(const struct seen *seen, const struct cluster_no
            is_ca ? "CA's " : "", past_s < 0 ? "expires in" : "expired", span,
            past_s < 0 ? "" : " ago",
            is_ca ? ": replace the CA, because pki renew does not extend it" : "");
-    return past_s;
+    return expiry_state(due, now_s);
 }
 
 static int64_t digest_differs(const struct seen *seen, const struct cluster_node *node, char *text)
@@ -390,8 +395,8 @@ static const struct problem_row {
     {"descriptors_low", HELP_PROBLEMS, ABOUT_HEARD, PROBLEM_BEGIN_MS, 80, 95, descriptors_low},
     {"clock_off", HELP_CLOCKS, ABOUT_HEARD, PROBLEM_BEGIN_MS, CLOCK_OFF_MS, CLOCK_OFF_ERROR_MS,
      clock_off},
-    {"certificate_ends", HELP_RENEW, ABOUT_HEARD, PROBLEM_BEGIN_MS, -CERTIFICATE_WARN_DAYS *DAY_S,
-     -CERTIFICATE_ERROR_DAYS *DAY_S, certificate_ends},
+    {"certificate_ends", HELP_RENEW, ABOUT_HEARD, PROBLEM_BEGIN_MS, EXPIRY_NEAR, EXPIRY_URGENT,
+     certificate_ends},
     {"digest_differs", HELP_PROBLEMS, ABOUT_ANY, 0, NEVER, 1, digest_differs},
     {"wrong_result", HELP_OUTVOTED, ABOUT_CLUSTER, 0, NEVER, 1, wrong_result},
     {"runs_twice", HELP_PROBLEMS, ABOUT_HEARD, 0, NEVER, 1, runs_twice},

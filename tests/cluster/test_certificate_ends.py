@@ -1,11 +1,14 @@
 """A reload takes only certificates that peers accept, and every end of a chain is reported."""
+import re
 import shutil
 from pathlib import Path
 
 from book import Book
+from command_line import pay_tool
 from harness import case
-from health import problems, reload, shown
+from health import all_spare, problems, reload, shown
 from own_ca import CA, NODE, append, both_reject, issue, tested
+from releases import EIGHTH, release_build
 
 
 @case(60)
@@ -77,3 +80,66 @@ async def an_expired_ca_is_replaced_by_reloads(run):
     cluster.start(follower)
     await cluster.wait_leader()
     await Book.make(await run.client(cluster, follower))
+
+
+def issue_for_a_day(cluster, name, issuer, hours_left):
+    extensions = NODE.format(name[-1]) if name.startswith("node") else CA
+    issue(cluster, name, issuer, hours_left / 24, extensions, hours_left / 24 - 1)
+
+
+async def judged(cluster, asked, wanted):
+    """Waits until exactly these nodes have the problem, each with a severity and some words."""
+    def matches(status):
+        found = {one["node"]: f'{one["severity"]}: {one["text"]}' for one in status["problems"]
+                 if one["code"] == "certificate_ends" and not one["over"]}
+        return found.keys() == wanted.keys() and all(
+            re.match(wanted[node], found[node]) for node in found)
+    await shown(cluster, asked, wanted, matches, 20)
+
+
+@case(90)
+async def a_short_certificate_is_healthy_until_its_renewal_is_overdue(run):
+    cluster = run.cluster(nodes=3)
+    cluster.format()
+    for number, hours_left in (1, 23.9), (2, 7.6), (3, 5):
+        issue_for_a_day(cluster, f"node{number}", "ca", hours_left)
+    cluster.start()
+    await cluster.wait_leader()
+    for asked in cluster.nodes:
+        await judged(cluster, asked, {3: "notice: node 3's certificate expires in"})
+    await all_spare(cluster)
+    pay_tool(cluster, "status")  # payledger-upgrade waits for this exit status
+    assert "certificate expires" not in cluster.log_text(1).replace("node 3's certificate", "")
+    issue_for_a_day(cluster, "node2", "ca", 2)
+    await reload(cluster, 2)
+    await judged(cluster, 1, {2: "error: node 2's certificate expires in", 3: "notice"})
+
+
+@case(90)
+async def a_short_certificate_hides_no_other_in_its_chain(run):
+    cluster = run.cluster(nodes=3)
+    cluster.format()
+    issue(cluster, "ca", "ca", 20, CA)
+    issue_for_a_day(cluster, "fresh", "ca", 22)
+    issue(cluster, "ending", "ca", 5, CA)
+    for number, issuer, hours_left in (1, "fresh", 23), (2, "ending", 5), (3, "fresh", 1):
+        issue_for_a_day(cluster, f"node{number}", issuer, hours_left)
+        append(cluster, f"node{number}.pem", Path(cluster.pki, f"{issuer}.pem").read_text())
+    cluster.start()
+    await judged(cluster, await cluster.wait_leader(), {
+        1: "notice: node 1's CA's certificate expires in (19|20) d.*replace the CA",
+        2: "error: node 2's CA's certificate expires in [45] d",
+        3: "error: node 3's certificate expires in"})
+
+
+@case(90, sanitized=False)  # the earlier release has no such build
+async def short_certificates_of_release_0_6_1_keep_its_limits(run):
+    cluster = run.cluster(nodes=3)
+    cluster.format()
+    for number in cluster.nodes:
+        issue_for_a_day(cluster, f"node{number}", "ca", 23)
+    cluster.start(1, 2)
+    cluster.start(3, build=release_build(EIGHTH))
+    await cluster.wait_leader()
+    await judged(cluster, 3, dict.fromkeys(cluster.nodes, "error"))
+    await judged(cluster, 1, {3: "error: node 3's certificate expires in"})
