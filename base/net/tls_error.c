@@ -3,6 +3,7 @@
 #include "base/net/tls_error.h"
 
 #include "base/check.h"
+#include "base/net/tls.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +15,8 @@
 #include <openssl/x509_vfy.h>
 
 enum { FILE_HEAD_BYTES = 16384 }; /* enough for a key that follows a chain of certificates */
+
+#define NO_KEY "the file has no complete private key in PEM: check the path, and copy it again"
 
 struct reason_text {
     long reason;
@@ -67,7 +70,7 @@ static const char *ssl_text(long reason)
         {SSL_R_NO_SHARED_CIPHER, "the two sides have no cipher in common"},
         {SSL_R_DECRYPTION_FAILED_OR_BAD_RECORD_MAC, "a TLS record was corrupted in transit"},
         {SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, "the other side rejected our TLS version"},
-        {SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED, "the other side requires a certificate"},
+        {SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED, TLS_CERTIFICATE_REQUIRED},
         {SSL_R_TLSV1_ALERT_UNKNOWN_CA, "the other side does not know our certificate's CA"},
         {SSL_R_TLSV1_ALERT_DECRYPT_ERROR, "the other side could not verify our signature"},
         {SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED, "the other side says our certificate has expired"},
@@ -99,7 +102,7 @@ const char *tls_error_text(unsigned long error)
 /* OpenSSL gives one reason for most of these. NULL if its own reason says more. */
 static const char *content_error(const char *head, size_t size, bool is_key)
 {
-    enum { DER_SEQUENCE = 0x30, PKCS12_VERSION_END = 8 };
+    enum { DER_SEQUENCE = 0x30, PKCS12_VERSION_END = 8, PKCS7_TYPE_END = 17 };
     if (strspn(head, " \t\r\n") == size) {
         return "the file is empty: copy it again";
     }
@@ -108,6 +111,17 @@ static const char *content_error(const char *head, size_t size, bool is_key)
                         "`openssl pkcs12 -nocerts -noenc -in FILE -out NEW`"
                       : "the file is in PKCS#12, not PEM: extract the certificates with "
                         "`openssl pkcs12 -nokeys -in FILE -out NEW`";
+    }
+    /* The type "signed data", also in Base64: Windows labels such a file as a certificate. */
+    static const char pkcs7[] = "\x2a\x86\x48\x86\xf7\x0d\x01\x07\x02";
+    if (head[0] == DER_SEQUENCE && memmem(head, PKCS7_TYPE_END, pkcs7, sizeof(pkcs7) - 1) != NULL) {
+        return is_key ? NO_KEY
+                      : "the file is in PKCS#7: extract the certificates with "
+                        "`openssl pkcs7 -inform DER -print_certs -in FILE -out NEW`";
+    }
+    if (!is_key && (strstr(head, "BEGIN PKCS7") != NULL || strstr(head, "KoZIhvcNAQcC") != NULL)) {
+        return "the file is in PKCS#7: extract the certificates with "
+               "`openssl pkcs7 -print_certs -in FILE -out NEW`";
     }
     if (head[0] == DER_SEQUENCE) {
         return is_key ? "the file is in DER, not PEM: convert it with "
@@ -120,7 +134,7 @@ static const char *content_error(const char *head, size_t size, bool is_key)
                "`openssl pkey -in FILE -out NEW`";
     }
     if (is_key) {
-        return "the file has no complete private key in PEM: check the path, and copy it again";
+        return NO_KEY;
     }
     return strstr(head, "CERTIFICATE-----") == NULL || ERR_GET_LIB(ERR_peek_error()) == ERR_LIB_PEM
                ? "a certificate in PEM is missing or incomplete: check the path, and copy it again"

@@ -23,6 +23,7 @@ CURVE = "EC -pkeyopt ec_paramgen_curve:"
 KEY_TYPES = {"p256": CURVE + "P-256", "p384": CURVE + "P-384", "p521": CURVE + "P-521",
              "rsa": "RSA", "pss": "RSA-PSS", "ed25519": "ED25519", "ed448": "ED448"}
 PKCS12 = "openssl pkcs12 -export -inkey {0}.key -in {0}.pem -passout pass:secret"
+PKCS7 = "openssl crl2pkcs7 -nocrl -certfile {0}.pem"
 # The file's suffix, the command that prints a wrong form of it, and the cause.
 FORMS = (("key", "openssl pkey -in {0}.key -aes256 -passout pass:secret", "has a passphrase"),
          ("key", "openssl ec -in {0}.key -aes256 -passout pass:secret", "has a passphrase"),
@@ -35,6 +36,9 @@ FORMS = (("key", "openssl pkey -in {0}.key -aes256 -passout pass:secret", "has a
          ("pem", "true", "is empty"),
          ("pem", "openssl x509 -in {0}.pem -outform DER", "in DER"),
          ("pem", PKCS12, "in PKCS#12"),
+         ("pem", PKCS7, "in PKCS#7"),
+         ("pem", PKCS7 + " -outform DER", "in PKCS#7"),
+         ("pem", f"sh -c '{PKCS7} | sed s/PKCS7/CERTIFICATE/'", "in PKCS#7"),
          ("pem", "head -c 300 {0}.pem", "missing or incomplete"))
 
 
@@ -127,7 +131,8 @@ async def each_form_of_a_file_is_named_with_a_remedy_that_works(run):
         done = cluster.tool("pki", "renew", "--dir", cluster.pki, check=False)
         assert done.returncode > 0 and re.search(f"{file.name}: .*{reason}", done.stderr), done
         if remedy := re.search("`(.*)`", done.stderr):
-            output(cluster, remedy[1].replace("FILE", file.name) + " -passin pass:secret")
+            passphrase = "" if "PKCS#7" in reason else " -passin pass:secret"
+            output(cluster, remedy[1].replace("FILE", file.name) + passphrase)
             good = Path(cluster.pki, "NEW").read_bytes()
         file.write_bytes(good)
         tested(cluster, check=True)
