@@ -114,6 +114,12 @@ static enum client_exit tls_choose(struct console *console, struct schemes schem
                                                      "--tls, or an https or wss URL")
                             : CLIENT_DONE;
     }
+    if (options->ca_path == NULL) {
+        options->plain_hint = schemes.secure ? CONNECTION_PLAIN_HINT("use an http or ws URL")
+                                             : CONNECTION_PLAIN_HINT("unset PAYLEDGER_CA");
+    } else if (schemes.secure) {
+        options->plain_hint = CONNECTION_PLAIN_HINT("use an http or ws URL, and omit --ca");
+    }
     options->ca_path = options->ca_path != NULL ? options->ca_path : variable("PAYLEDGER_CA");
     options->ca_path = options->ca_path == NULL && schemes.secure ? system_cas() : options->ca_path;
     if (options->tls && options->ca_path == NULL) {

@@ -9,19 +9,12 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
-#include "cli/rpc/scrape.h"
+#include "cli/rpc/call_tried.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* How the newest attempt at a node ended. */
-struct tried {
-    bool refused;     /* nobody listens there */
-    bool unanswered;  /* it closed the last connection without a response */
-    char reason[400]; /* empty: not tried */
-};
 
 struct caller {
     struct client_options options;
@@ -34,7 +27,9 @@ struct caller {
     struct buffer answer; /* the last reply: reply borrows from it */
     struct connection *connection;
     bool connection_open;
-    bool key_unknown;  /* it was refused for that */
+    bool key_unknown;   /* it was refused for that */
+    bool key_unchecked; /* the node of the last attempt could not tell whose the key is */
+    char login_code[CONNECTION_CODE_BYTES]; /* why, if a node said it in this call */
     uint32_t node;     /* index of the connection's node, or of the next to try */
     uint32_t failures; /* nodes tried in vain, one after the other */
     uint64_t number;   /* of the newest request */
@@ -65,28 +60,6 @@ static __attribute__((format(printf, 2, 3))) void caller_note(struct caller *cal
     tried->refused = false;
 }
 
-/* Nobody listens at any of the addresses. */
-static bool caller_refused_by_all(const struct caller *caller)
-{
-    for (uint32_t i = 0; i < caller->options.nodes_count; i++) {
-        if (!caller->tried[i].refused) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* A starting node answers only probes, so its /readyz has the real reason. */
-static void caller_probe(struct caller *caller)
-{
-    for (uint32_t i = 0; i < caller->options.nodes_count; i++) {
-        struct tried *tried = &caller->tried[i];
-        if (tried->unanswered) {
-            (void)scrape_unready(&caller->options, i, tried->reason, sizeof(tried->reason));
-        }
-    }
-}
-
 /* Who waits for long is told once for what. */
 static void caller_notice(struct caller *caller)
 {
@@ -95,9 +68,10 @@ static void caller_notice(struct caller *caller)
     if (out == NULL) {
         return;
     }
-    caller_probe(caller);
-    const uint32_t limit_ms =
-        caller_refused_by_all(caller) ? caller->options.refused_ms : caller->options.timeout_ms;
+    tried_probe(&caller->options, caller->tried);
+    const uint32_t limit_ms = tried_all_refused(&caller->options, caller->tried)
+                                  ? caller->options.refused_ms
+                                  : caller->options.timeout_ms;
     const char *reason = caller_reason(caller);
     char address[ADDRESS_TEXT_BYTES] = "";
     if (caller->connection != NULL) {
@@ -173,6 +147,10 @@ static void on_close(struct connection *connection, void *data, const char *reas
         !caller->connection_open && strcmp(reason, uv_strerror(UV_ECONNREFUSED)) == 0;
     caller->tried[caller->node].unanswered = connection_is_unanswered(connection);
     caller->key_unknown = connection_key_unknown(connection);
+    caller->key_unchecked = !caller->key_unknown && connection_login_code(connection)[0] != '\0';
+    if (caller->key_unchecked) {
+        memcpy(caller->login_code, connection_login_code(connection), CONNECTION_CODE_BYTES);
+    }
     caller->connection = NULL;
     caller->connection_open = false;
 }
@@ -250,6 +228,7 @@ static void caller_wait(struct caller *caller, enum wait wait, uint64_t until_ms
 /* True with an open connection. Tries one node. */
 static bool caller_connect(struct caller *caller, uint64_t deadline_ms)
 {
+    caller->key_unchecked = false;
     if (caller->connection_open) {
         return true;
     }
@@ -261,6 +240,7 @@ static bool caller_connect(struct caller *caller, uint64_t deadline_ms)
         .port = node->port,
         .path = node->path,
         .tls = caller->tls,
+        .plain_hint = caller->options.plain_hint,
         .key = caller->options.key,
         .open_timeout_ms = CLIENT_CONNECT_MS,
         .callbacks = {.on_open = on_open, .on_message = on_message, .on_close = on_close},
@@ -271,9 +251,16 @@ static bool caller_connect(struct caller *caller, uint64_t deadline_ms)
         caller_note(caller, "%s", status_text(status));
         return false;
     }
-    caller_wait(caller, WAIT_OPEN, earlier(deadline_ms, now_ms() + CLIENT_CONNECT_MS));
+    const uint64_t end_ms = earlier(deadline_ms, now_ms() + CLIENT_CONNECT_MS);
+    caller_wait(caller, WAIT_OPEN, end_ms);
     if (!caller->connection_open && caller->connection != NULL) {
-        caller_note(caller, "the connection attempt timed out");
+        caller->key_unchecked = connection_awaits_login(caller->connection);
+        /* An attempt that the call's end has cut short says less than the one before it. */
+        if (end_ms < deadline_ms || caller->tried[caller->node].reason[0] == '\0') {
+            caller_note(caller, caller->key_unchecked
+                                    ? "the node has not verified the API key in time"
+                                    : "the connection attempt timed out");
+        }
         caller_drop(caller);
     }
     return caller->connection_open;
@@ -329,6 +316,14 @@ static enum attempt attempt_judge(struct caller *caller)
     return ATTEMPT_ANSWERED;
 }
 
+/* Without a quorum, a node cannot tell whether a key is valid, and its status matters most then.
+ * Any other request could have another effect without the key. */
+static bool caller_may_omit_key(const struct caller *caller, const char *method)
+{
+    return caller->options.key != NULL && caller->options.key_spare && !caller->many &&
+           strcmp(method, "cluster.status") == 0;
+}
+
 static enum attempt caller_attempt(struct caller *caller, const char *method, struct text params,
                                    uint64_t deadline_ms)
 {
@@ -358,6 +353,23 @@ static enum attempt caller_attempt(struct caller *caller, const char *method, st
     caller_wait(caller, WAIT_ANSWER, earlier(deadline_ms, now_ms() + CLIENT_ATTEMPT_MS));
     caller->waiting = false;
     return attempt_judge(caller);
+}
+
+/* The key may be valid, so only a result counts, and later requests use the key again. The
+ * login may have used up the call's time, so this attempt has its own. */
+static enum attempt caller_attempt_keyless(struct caller *caller, const char *method,
+                                           struct text params)
+{
+    const uint64_t deadline_ms = now_ms() + CLIENT_CONNECT_MS;
+    const char *key = caller->options.key;
+    const struct tried tried = caller->tried[caller->node];
+    caller->options.key = NULL;
+    const enum attempt attempt = caller_attempt(caller, method, params, deadline_ms);
+    caller->options.key = key;
+    caller->tried[caller->node] = tried;
+    caller_drop(caller);
+    return attempt == ATTEMPT_ANSWERED && caller->reply.result != NULL ? ATTEMPT_ANSWERED
+                                                                       : ATTEMPT_NOT_SENT;
 }
 
 /* Reads change nothing: a read without an answer was simply not done. */
@@ -392,6 +404,7 @@ static void caller_begin(struct caller *caller)
     caller->failures = 0;
     caller->answered = false;
     caller->doubtful = false;
+    caller->login_code[0] = '\0';
     buffer_clear(&caller->answer);
     memset(caller->tried, 0, sizeof(caller->tried));
 }
@@ -428,6 +441,9 @@ static enum call_end caller_settle(struct caller *caller, bool many, const char 
     const uint64_t deadline_ms = caller->begin_ms + caller->options.timeout_ms;
     do {
         enum attempt attempt = caller_attempt(caller, method, params, deadline_ms);
+        if (caller->key_unchecked && caller_may_omit_key(caller, method)) {
+            attempt = caller_attempt_keyless(caller, method, params);
+        }
         if (attempt == ATTEMPT_NOT_SENT && caller->key_unknown && !caller->doubtful) {
             if (caller_refused(caller, reply)) {
                 return CALL_REFUSED;
@@ -445,7 +461,7 @@ static enum call_end caller_settle(struct caller *caller, bool many, const char 
         }
         caller->doubtful =
             caller->doubtful || (attempt == ATTEMPT_UNKNOWN && !method_reads(method));
-        if (!caller->doubtful && caller_refused_by_all(caller) &&
+        if (!caller->doubtful && tried_all_refused(&caller->options, caller->tried) &&
             now_ms() - caller->begin_ms >= caller->options.refused_ms) {
             break;
         }
@@ -457,7 +473,7 @@ static enum call_end caller_settle(struct caller *caller, bool many, const char 
         *reply = caller->reply;
         return CALL_REFUSED;
     }
-    caller_probe(caller);
+    tried_probe(&caller->options, caller->tried);
     *reply = (struct reply){.result = NULL};
     return caller->doubtful ? CALL_UNKNOWN : CALL_UNREACHABLE;
 }
@@ -493,7 +509,7 @@ bool caller_doubtful(const struct caller *caller)
 
 struct text caller_put_off(const struct caller *caller)
 {
-    return caller->answer.size > 0 ? caller->reply.code : TEXT("");
+    return caller->answer.size > 0 ? caller->reply.code : text_of(caller->login_code);
 }
 
 struct text caller_text(const struct caller *caller)
@@ -503,23 +519,7 @@ struct text caller_text(const struct caller *caller)
 
 const char *caller_reason(struct caller *caller)
 {
-    size_t used = 0;
-    caller->reason[0] = '\0';
-    for (uint32_t i = 0; i < caller->options.nodes_count; i++) {
-        const struct client_node *node = &caller->options.nodes[i];
-        char address[ADDRESS_TEXT_BYTES];
-        address_format(node->host, node->port, address);
-        if (caller->tried[i].reason[0] == '\0') {
-            continue;
-        }
-        int size = snprintf(caller->reason + used, sizeof(caller->reason) - used, "%s%.100s: %s",
-                            used > 0 ? "; " : "", address, caller->tried[i].reason);
-        assert(size > 0);
-        if ((size_t)size >= sizeof(caller->reason) - used) {
-            break; /* cut: the rest says nothing new */
-        }
-        used += (size_t)size;
-    }
+    tried_write(&caller->options, caller->tried, caller->reason);
     return caller->reason;
 }
 

@@ -21,12 +21,13 @@ struct client_options {
     struct client_node nodes[CLIENT_NODES_MAX];
     uint32_t nodes_count;
     bool tls;
-    const char *ca_path; /* NULL with tls: the node's certificate is not verified */
-    const char *key;     /* to log in with; NULL: none */
-    bool key_spare;      /* where nobody knows it, it is tried without */
-    uint32_t timeout_ms; /* of one request with all its attempts */
-    uint32_t refused_ms; /* the same while every node refuses the connection */
-    FILE *notices;       /* told once what is tried where a request takes long; NULL: nothing */
+    const char *ca_path;    /* NULL with tls: the node's certificate is not verified */
+    const char *plain_hint; /* as in struct connection_options */
+    const char *key;        /* to log in with; NULL: none */
+    bool key_spare;         /* where nobody knows it, it is tried without */
+    uint32_t timeout_ms;    /* of one request with all its attempts */
+    uint32_t refused_ms;    /* the same while every node refuses the connection */
+    FILE *notices;          /* told once what is tried where a request takes long; NULL: nothing */
 };
 
 struct caller;

@@ -10,12 +10,14 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct connection {
     struct stream *stream;
-    struct http *http;     /* until the handshake is done */
-    const char *login_key; /* NULL: none */
-    bool key_unknown;
+    struct http *http;                      /* until the handshake is done */
+    const char *login_key;                  /* NULL: none */
+    char login_code[CONNECTION_CODE_BYTES]; /* of a login that failed */
+    const char *plain_hint;
     struct websocket *websocket;
     struct buffer out;
     char key[WEBSOCKET_KEY_BYTES];
@@ -110,17 +112,23 @@ static void login_write(struct connection *connection)
 static void login_read(struct connection *connection, struct text answer)
 {
     static const char good[] = "\"result\":";
-    static const char unknown[] = "\"key_unknown\"";
+    static const char name[] = "\"code\":\"";
     connection->open = memmem(answer.data, answer.size, good, sizeof(good) - 1) != NULL;
-    connection->key_unknown =
-        memmem(answer.data, answer.size, unknown, sizeof(unknown) - 1) != NULL;
     if (connection->open) {
         connection->callbacks.on_open(connection, connection->data);
-    } else {
-        connection_fail(connection, connection->key_unknown
-                                        ? "the API key is unknown, revoked or expired"
-                                        : "the node cannot verify the API key right now");
+        return;
     }
+    const char *found = memmem(answer.data, answer.size, name, sizeof(name) - 1);
+    if (found != NULL) {
+        const char *code = found + sizeof(name) - 1;
+        char *kept = connection->login_code;
+        (void)snprintf(kept, CONNECTION_CODE_BYTES, "%.*s", (int)(answer.data + answer.size - code),
+                       code);
+        kept[strspn(kept, "abcdefghijklmnopqrstuvwxyz_")] = '\0';
+    }
+    connection_fail(connection, connection_key_unknown(connection)
+                                    ? "the API key is unknown, revoked or expired"
+                                    : "the node cannot verify the API key right now");
 }
 
 /* Reads the response to the upgrade; *taken bytes were used. False: no more may be read. */
@@ -203,14 +211,20 @@ static void on_stream_data(struct stream *stream, void *data, const uint8_t *byt
     }
 }
 
-/* The two ways to meet a port that speaks the other protocol; "" for everything else. */
-static const char *protocol_hint(const struct connection *connection, enum status status)
+/* The ways to meet a port that speaks another protocol; "" for everything else. */
+static const char *protocol_hint(const struct connection *connection, enum status status,
+                                 const char *reason)
 {
     if (connection->open || connection->heard) {
         return "";
     }
+    if (strcmp(reason, TLS_CERTIFICATE_REQUIRED) == 0) {
+        return CONNECTION_PEER_HINT;
+    }
     if (connection->tls) {
-        return status == STATUS_TLS ? " (if the node does not use TLS, omit --ca)" : "";
+        return status == STATUS_TLS && strstr(reason, "certificate") == NULL
+                   ? connection->plain_hint
+                   : "";
     }
     const bool closed = status == STATUS_OK || status == STATUS_CLOSED;
     return closed ? " (if the node uses TLS, pass --ca FILE)" : "";
@@ -227,7 +241,8 @@ static void on_stream_close(struct stream *stream, void *data, enum status statu
         reason = status == STATUS_OK ? "closed" : status_text(status);
     }
     char text[384];
-    (void)snprintf(text, sizeof(text), "%.256s%s", reason, protocol_hint(connection, status));
+    (void)snprintf(text, sizeof(text), "%.256s%s", reason,
+                   protocol_hint(connection, status, reason));
     connection->callbacks.on_close(connection, connection->data, text);
     connection_free(connection);
 }
@@ -244,6 +259,8 @@ enum status connection_open(struct connection **opened, const struct connection_
     connection->data = options->data;
     connection->tls = options->tls != NULL;
     connection->login_key = options->key;
+    connection->plain_hint =
+        options->plain_hint != NULL ? options->plain_hint : CONNECTION_PLAIN_HINT("omit --ca");
     address_format(options->host, options->port, connection->address);
     (void)snprintf(connection->path, sizeof(connection->path), "%s/v1",
                    options->path != NULL ? options->path : "");
@@ -275,7 +292,17 @@ enum status connection_open(struct connection **opened, const struct connection_
 
 bool connection_key_unknown(const struct connection *connection)
 {
-    return connection->key_unknown;
+    return strcmp(connection->login_code, "key_unknown") == 0;
+}
+
+const char *connection_login_code(const struct connection *connection)
+{
+    return connection->login_code;
+}
+
+bool connection_awaits_login(const struct connection *connection)
+{
+    return connection->http == NULL && !connection->open;
 }
 
 bool connection_is_unanswered(const struct connection *connection)

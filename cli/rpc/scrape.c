@@ -50,3 +50,17 @@ bool scrape_unready(const struct client_options *client, uint32_t index, char *t
     buffer_deinit(&body);
     return is_unready;
 }
+
+bool scrape_rejects_tls(const struct client_options *client, uint32_t index)
+{
+    const struct http_ask ask = {.host = client->nodes[index].host,
+                                 .port = client->nodes[index].port,
+                                 .tls = true,
+                                 .timeout_ms = CLIENT_CONNECT_MS / 2,
+                                 .path = "/livez"};
+    struct buffer body;
+    buffer_init(&body, CLIENT_REASON_BYTES_MAX);
+    const enum status status = http_ask(&ask, &body);
+    buffer_deinit(&body);
+    return status == STATUS_TLS;
+}

@@ -16,4 +16,7 @@ enum status MUST_CHECK scrape_metrics(const struct client_options *client, uint3
 /* Does /readyz of node `index` say "not ready: ..."? If so, `text` gets that line. */
 bool scrape_unready(const struct client_options *client, uint32_t index, char *text, size_t size);
 
+/* Whether the port also rejects a client that uses TLS, as a peer port does. Sends no key. */
+bool scrape_rejects_tls(const struct client_options *client, uint32_t index);
+
 #endif
