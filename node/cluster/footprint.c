@@ -25,7 +25,7 @@ struct footprint {
 static void preserved_count(struct node *node, const char *data)
 {
     uint32_t count = 0;
-    if (kept_count(data, &count) == 0) {
+    if (kept_count(data, false, &count) == 0) {
         metric_set(&node->metrics, METRIC_PRESERVED_LEDGERS, count);
     }
 }

@@ -52,7 +52,7 @@ static bool is_other_file(const char *path, const char *own_path)
     return stat(path, &file) == 0 && (stat(own_path, &own) != 0 || file.st_ino != own.st_ino);
 }
 
-int kept_count(const char *data, uint32_t *count)
+int kept_count(const char *data, bool with_files, uint32_t *count)
 {
     DIR *stream = opendir(data);
     if (stream == NULL) {
@@ -60,7 +60,10 @@ int kept_count(const char *data, uint32_t *count)
     }
     uint32_t found = 0;
     for (const char *name = directory_next(stream); name != NULL; name = directory_next(stream)) {
-        found += strncmp(name, KEPT_PREFIX, sizeof(KEPT_PREFIX) - 1) == 0;
+        struct stat entry;
+        found += strncmp(name, KEPT_PREFIX, sizeof(KEPT_PREFIX) - 1) == 0 &&
+                 (with_files || fstatat(dirfd(stream), name, &entry, AT_SYMLINK_NOFOLLOW) != 0 ||
+                  !S_ISREG(entry.st_mode));
     }
     const int error = errno;
     (void)closedir(stream);
@@ -76,7 +79,7 @@ static const char *lack_of(const struct node *node)
         statvfs(datadir_path(node->dir), &disk) == 0 &&
         (uint64_t)disk.f_bavail * disk.f_frsize < node->config->disk_reserve_bytes;
     uint32_t count = 0;
-    const int error = is_short ? 0 : kept_count(datadir_path(node->dir), &count);
+    const int error = is_short ? 0 : kept_count(datadir_path(node->dir), true, &count);
     if (error != 0) {
         fail_stop(EXIT_DISK, PART, "cannot list %s: %s", datadir_path(node->dir), strerror(error));
     }

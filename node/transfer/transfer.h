@@ -89,8 +89,8 @@ bool copy_is_believed(uint32_t nodes, uint32_t same, uint32_t other, bool contin
 /* Before a copy in `dir` takes the ledger's place: keeps what only the ledger has. */
 void kept_look(struct node *node, const char *dir);
 /* Counts the preserved ledgers in a data directory, on any thread. Returns 0, or an errno value
- * with `count` unchanged. */
-int kept_count(const char *data, uint32_t *count);
+ * with `count` unchanged. with_files: also plain files with such a name. */
+int kept_count(const char *data, bool with_files, uint32_t *count);
 
 /* ---- offer.c */
 /* on_offer of consensus; its data is the node. Where the state is to be fetched first the process

@@ -166,6 +166,18 @@ async def the_console_shows_a_preserved_ledger(run):
 
 
 @case(30)
+async def a_plain_file_is_no_preserved_ledger(run):
+    cluster = run.cluster(nodes=1)
+    cluster.format()
+    data = Path(cluster.data_dir(1))
+    (data / "ledger.kept-7.tar").touch()
+    cluster.start()
+    await cluster.wait_leader()
+    assert (await cluster.metrics(1))["payledger_preserved_ledgers"] == 0
+    assert not problems(await cluster.status(1), "ledger_preserved")
+
+
+@case(30)
 async def rebuild_does_not_say_to_delete_what_may_hold_payments(run):
     cluster = (await Ledger.start(run, payments=1, nodes=1)).cluster
     cluster.kill(1)

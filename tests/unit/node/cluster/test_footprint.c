@@ -51,6 +51,7 @@ static void a_failed_listing_keeps_the_count_of_preserved_ledgers(void **state)
     char away[PATH_BYTES_MAX + 8];
     (void)snprintf(away, sizeof(away), "%s.away", datadir_path(node->dir));
     assert_int_equal(mkdirat(datadir_fd(node->dir), "ledger.kept-7", 0700), 0);
+    assert_int_equal(mknodat(datadir_fd(node->dir), "ledger.kept-7.tar", S_IFREG | 0600, 0), 0);
     footprint_open(node);
     assert_int_equal(value(rig, METRIC_PRESERVED_LEDGERS), 1);
     assert_int_equal(uv_loop_init(&node->loop), 0);
