@@ -6,6 +6,7 @@
 
 #include "base/system/log.h"
 #include "gateway/methods/method.h"
+#include "node/cluster/cluster.h"
 #include "node/config/off_site.h"
 #include "node/datadir/backup_record.h"
 #include "node/datadir/barrier_lock.h"
@@ -24,6 +25,7 @@ struct backup_service {
     struct errand errand;  /* reads it */
     struct backup_record record;
     struct off_site off_site;
+    uint64_t off_site_max_s; /* set before the errand starts */
 };
 
 void backup_service_open(struct node *node)
@@ -67,9 +69,19 @@ static void barrier_end(struct backup_service *service)
 static void record_fetch(struct node *node)
 {
     backup_record_read(datadir_fd(node->dir), &node->backup_service->record);
-    const uint64_t now_s = (uint64_t)clock_wall_ns(node->clock) / 1000000000;
-    node->backup_service->off_site =
-        off_site_read(datadir_fd(node->dir), node->config->path, now_s + BACKUP_CLOCK_SLACK_S);
+    node->backup_service->off_site = off_site_read(datadir_fd(node->dir), node->config->path,
+                                                   node->backup_service->off_site_max_s);
+}
+
+/* The job dates its copy by ledger time if this machine's clock is wrong. */
+static uint64_t off_site_max_s(const struct node *node)
+{
+    const struct log_clock *clock = clocks_log(node);
+    const int64_t wall_ns = clock_wall_ns(node->clock);
+    const int64_t ledger_ns =
+        clock->state == LOG_CLOCK_NONE ? 0 : (int64_t)clock_boot_ns(node->clock) + clock->offset_ns;
+    return (uint64_t)(ledger_ns > wall_ns ? ledger_ns : wall_ns) / 1000000000 +
+           BACKUP_CLOCK_SLACK_S;
 }
 
 /* A failed check counts until a day after another directory has taken the place of its own. */
@@ -153,6 +165,7 @@ void backup_service_tick(struct node *node, uint64_t now_ns)
     struct backup_service *service = node->backup_service;
     if (now_ns >= service->record_at_ns && !service->errand.is_busy) {
         service->record_at_ns = now_ns + BACKUP_RECORD_MS * UINT64_C(1000000);
+        service->off_site_max_s = off_site_max_s(node);
         errand_start(node, &service->errand, record_fetch, record_publish);
     }
     if (service->look_at_ns == 0) {

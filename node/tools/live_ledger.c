@@ -65,12 +65,19 @@ enum exit_status live_ledger_open_complete(struct live_ledger *live)
     return status;
 }
 
+/* A time in the future can be old too, if this machine's clock is behind. */
+static bool is_stale(int64_t time_ns, int64_t begin_ns)
+{
+    const int64_t old_ns = TIME_OLD_S * INT64_C(1000000000);
+    return time_ns < begin_ns - old_ns || time_ns > clock_wall_ns(clock_system()) + old_ns;
+}
+
 enum exit_status live_ledger_await_time(struct live_ledger *live)
 {
     const uint64_t end_ms = clock_monotonic_ms(clock_system()) + TIME_WAIT_MS;
-    const int64_t old_ns = clock_wall_ns(clock_system()) - TIME_OLD_S * INT64_C(1000000000);
+    const int64_t begin_ns = clock_wall_ns(clock_system());
     enum exit_status status = EXIT_DONE;
-    while (status == EXIT_DONE && live->is_complete && live->position.time_ns < old_ns &&
+    while (status == EXIT_DONE && live->is_complete && is_stale(live->position.time_ns, begin_ns) &&
            clock_monotonic_ms(clock_system()) < end_ms) {
         (void)usleep(WRITTEN_POLL_MS * 1000);
         status = live_ledger_open(live);

@@ -12,10 +12,11 @@ from backups import Backup, where
 from book import Book
 from cluster import patient, wait_until
 from command_line import pay_tool
+from fake_clock import clocks
 from harness import TREE, Skip, case, require_program
 from health import problems, shown
 from releases import SEVENTH
-from runbooks import blocks
+from runbooks import blocks, section
 from subprocesses import output
 
 SCRIPT = "scripts/packaging/payledger-off-site"
@@ -26,7 +27,7 @@ RESTORE = "restore-from-the-copy"
 class Job:
     """The job beside node 1. The cluster's directory stands for the machine."""
 
-    def __init__(self, run, cluster):
+    def __init__(self, run, cluster, start=True):
         if os.geteuid() != 0:
             raise Skip("the job is for root only")
         self.real = require_program("restic", "restic")
@@ -42,7 +43,8 @@ class Job:
         (self.secrets / "repository").write_text(f"{self.root}/vault\n")
         (self.secrets / "password").write_text("secret\n")
         self.backup = Backup(cluster)
-        cluster.start()
+        if start:
+            cluster.start()
         self.call("restic", "init")
 
     def configure(self, directory):
@@ -79,13 +81,13 @@ class Job:
         self.configure(self.backup.dir)
         return end
 
-    def follow(self, anchor, status=0, host=None):
+    def follow(self, anchor, status=0, host=None, block=0, ids=""):
         """Runs the page's commands as if pasted into a shell, which goes on after a failure."""
-        commands = blocks(f"off-site.md#{anchor}")[0]
+        commands = blocks(f"off-site.md#{anchor}")[block]
         for shown_there, here in (
                 ("tar -C /etc -xf /root/off-site-secrets.tar", ""), ("/srv", str(self.root)),
                 ("payledger:", "root:"), ("runuser -u payledger --", ""),
-                ("payments-prod", host or self.cluster.name),
+                ("payments-prod", host or self.cluster.name), ("1a2b3c4d 5e6f7a8b", ids),
                 ("payledger-off-site", f"{TREE}/{SCRIPT} --settings {self.etc} --user root")):
             commands = commands.replace(shown_there, here)
         shutil.rmtree(self.root / "recovered", ignore_errors=True)
@@ -418,3 +420,80 @@ async def a_restore_needs_no_write_access(run):
     finally:
         output("umount", "--lazy", vault)
     assert where(printed) == end and "1 snapshots" in printed, printed
+
+
+def age_s(job, snapshot):
+    listed, = json.loads(job.call("restic", "snapshots", "--json", snapshot))
+    return (datetime.now(timezone.utc) - datetime.fromisoformat(listed["time"])).total_seconds()
+
+
+async def job_with_clocks(run):
+    """A job in a cluster of three, and the function that sets a node's clock."""
+    cluster = run.cluster(nodes=3)
+    job = Job(run, cluster, start=False)
+    environment, shift = clocks(run, cluster)
+    for number in cluster.nodes:
+        cluster.start(number, env=environment(number))
+    return job, shift
+
+
+@case(180, sanitized=False)  # the clocks are preloaded
+async def ledger_time_replaces_a_clock_that_is_behind(run):
+    job, shift = await job_with_clocks(run)
+    await job.grow()
+    job.call()
+    shift(1, -7200)
+    end = await job.grow()
+    assert abs(age_s(job, job.dated("2 hours ago"))) < 600
+    assert where(job.follow(RESTORE)) == end
+    for number in job.cluster.nodes:
+        await job.shows(end[0], number)
+        await shown(job.cluster, number, "its age",
+                    lambda status: 0 < status["off_site"]["age_seconds"] < 600)
+
+
+@case(180, sanitized=False)
+async def a_ledger_time_that_stands_still_replaces_no_clock(run):
+    job, shift = await job_with_clocks(run)
+    await job.cluster.wait_leader()
+
+    async def clocks_show(seconds):
+        for number in job.cluster.nodes:
+            shift(number, seconds)
+
+        async def followed():
+            clock = job.cluster.post(await job.cluster.wait_leader(), "cluster.clock")["result"]
+            ahead = datetime.fromisoformat(clock["time"]) - datetime.now(timezone.utc)
+            return abs(ahead.total_seconds() - seconds) < 600
+        await wait_until("ledger time to follow", 60, followed)
+
+    await clocks_show(7200)
+    await job.grow()
+    await clocks_show(0)
+    end = await job.grow()
+    assert abs(age_s(job, job.dated("now"))) < 600
+    await job.shows(end[0], 2)
+
+
+@case(240)
+async def the_snapshots_of_a_drill_are_only_forgotten(run):
+    job = Job(run, run.cluster(nodes=1))
+    end = await job.grow()
+    job.call()
+    drill = Job(run, run.cluster(nodes=1, name="drill"), start=False)
+    shutil.rmtree(drill.cluster.data_dir(1))
+    job.backup.restore(drill.cluster)
+    drill.cluster.start()
+    (drill.secrets / "repository").write_text(f"{job.root}/vault\n")
+    assert (await drill.grow())[0] > end[0]
+    drill.call()
+
+    listed = job.follow(ERASURE)
+    ids = re.findall(r"^(\w{8}) .* drill ", listed.rpartition("\nID ")[2], re.M)
+    assert len(ids) == 1, listed
+    row, = (line for line in section(f"off-site.md#{ERASURE}").splitlines() if "drill" in line)
+    assert "Only forget" in row and "recover" not in row.lower(), row
+    job.follow(ERASURE, block=1, ids=" ".join(ids))
+    own, = json.loads(job.call("restic", "snapshots", "--json"))
+    assert own["hostname"] == job.cluster.name
+    assert where(job.follow(RESTORE)) == end
