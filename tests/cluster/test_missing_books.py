@@ -534,7 +534,9 @@ async def mixed_recovery(node, seed):
 @case(120)
 async def histories_of_all_fields_come_back_by_the_runbook(run):
     first, results = random.randrange(10**9), []
-    for seed in range(first, first + run.rounds(6, 24)):
+    # In history 11, lost approvals belong to payments that `missing` could send in another form.
+    # In history 9, a payment from credit that has expired since needs another date.
+    for seed in (11, 9, *range(first, first + run.rounds(4, 22))):
         async with temporary(run) as node:
             try:
                 results.append(await mixed_recovery(node, seed))
