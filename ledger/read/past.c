@@ -99,7 +99,7 @@ static enum status visit_read(struct store_txn *txn, uint64_t account, uint64_t 
     if (status != STATUS_OK) {
         return status;
     }
-    *visit = (struct visit){.seq = seq};
+    *visit = (struct visit){.seq = seq, .cost = past_cost(&record.decision)};
     for (uint32_t i = 0; i < record.decision.sides_count; i++) {
         const struct entry_side *side = &record.decision.sides[i];
         if (side->account != account) {
@@ -153,10 +153,10 @@ static enum status past_find(struct store_txn *txn, const struct account *accoun
     while (seq != 0) {
         const enum status status =
             store_referred(visit_read(txn, account->number, seq, goal, visit));
-        (*looked)++;
         if (status != STATUS_OK) {
             return status;
         }
+        *looked += visit->cost;
         if (goal->number != 0 ? visit->first <= goal->number : seq <= goal->seq) {
             return STATUS_OK;
         }

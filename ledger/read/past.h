@@ -28,8 +28,16 @@ struct visit {
     i128 posted;           /* after them */
     u128 held;             /* likewise */
     uint64_t previous_seq; /* the payment before; 0: none */
+    uint32_t cost;         /* past_cost of the payment */
     uint64_t far_seq;      /* where the look-up jumps next; private */
 };
+
+/* What a record counts against LIST_RECORDS_MAX if it is only decoded, and no account is read. */
+static inline uint32_t past_cost(const struct decision *decision)
+{
+    enum { SIDES_PER_LOOK = 16 };
+    return 1 + decision->sides_count / SIDES_PER_LOOK;
+}
 
 /* Of a payment of the account. STATUS_NOT_FOUND where it is none, or has no part in it. */
 enum status MUST_CHECK past_visit(struct store_txn *txn, uint64_t account, uint64_t seq,

@@ -122,10 +122,10 @@ static enum status place_examine(struct run *run, struct merge *merge, struct da
     struct command command;
     struct visit visit = {0};
     enum status status = store_referred(store_command(run->txn, place.seq, &record, &command));
-    run->looked++;
     if (status != STATUS_OK || command.kind != COMMAND_PAYMENT) {
         return status == STATUS_OK ? STATUS_CORRUPT : status;
     }
+    run->looked += past_cost(&record.decision);
     struct line_shown line = {.effective = true,
                               .effective_ns =
                                   payment_effective_ns(&command.payment, record.decision.time_ns)};
@@ -155,9 +155,9 @@ static enum status place_examine(struct run *run, struct merge *merge, struct da
 /* Adds the lines after `place`, and then the place at which the next page continues. */
 static enum status lines_add(struct run *run, struct merge *merge, struct date_place place)
 {
-    run->looked = 0; /* the balances may have used up the bound, and each page must advance */
     merge->row = place;
     enum status status = history_next(run, merge);
+    run->looked = 0; /* the balances may have used up the bound, and each page must advance */
     status = status == STATUS_OK ? row_next(run, merge) : status;
     while (status == STATUS_OK && run->head.code == CODE_OK) {
         const struct date_place next =

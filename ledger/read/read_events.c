@@ -227,7 +227,8 @@ static void happened_take(struct run *run, struct happened *happened, struct eve
     happened->by.id[0] = '\0';
     happened->type = event_type_of(decision, &happened->command.payment);
     /* Whatever the filters take: else where a page ends would tell of events that are not shown. */
-    run->looked += command_cost(&happened->command) * (1 + run->patterns / EVENT_PATTERNS_PER_LOOK);
+    run->looked +=
+        run_cost(&happened->command, decision) * (1 + run->patterns / EVENT_PATTERNS_PER_LOOK);
 }
 
 /* ---- from the file -------------------------------------------------------------------------- */
@@ -492,7 +493,11 @@ static enum status event_look_beyond(struct run *run, struct trail *trail, uint6
     uint64_t seq = trail->forward ? from + 1 : from - 1;
     /* A page of busy accounts is full before their trail would have been set up. */
     const bool follows = trail->count > 0 && run->looked >= trail->count * TRAIL_START_RECORDS;
-    const enum status status = follows ? trail_next(trail, from, &seq) : STATUS_OK;
+    enum status status = follows ? trail_next(trail, from, &seq) : STATUS_OK;
+    if (status == STATUS_LIMIT) { /* the rest of the page reads every record */
+        trail->count = 0;
+        status = STATUS_OK;
+    }
     const bool within = seq != 0 && (trail->forward ? seq < end : seq > end);
     return status == STATUS_OK ? event_look(run, within ? seq : end, last) : status;
 }

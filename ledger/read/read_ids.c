@@ -85,7 +85,7 @@ struct matches {
  * looked at too many. */
 static enum status matches_collect(struct run *run, struct row_key *place, struct matches *matches)
 {
-    for (uint32_t looked = 0; matches->count <= run->query->limit; looked++) {
+    for (uint32_t looked = 0; matches->count <= run->query->limit; looked += run->sight_cost) {
         const enum status status =
             looked < LIST_RECORDS_MAX ? spanned_next(run, place, &matches->last) : STATUS_AGAIN;
         if (status != STATUS_OK) {

@@ -21,6 +21,7 @@ struct run {
     size_t begin;           /* of the answer in the buffer */
     size_t shown;           /* about the bytes that a list will take as JSON */
     uint32_t looked;        /* records that were read to find out what is shown */
+    uint32_t sight_cost;    /* run_cost of the record that run_sight judged last */
     uint32_t patterns;      /* EVENT_LIST: of all filters */
     struct buffer takers;   /* EVENT_LIST: places of the filters that take the present event */
     uint64_t effective_seq; /* the last seq before effective_before; 0: not looked up yet */
@@ -29,6 +30,12 @@ struct run {
 
 /* The transaction as a view, for reading. Its error fails the query. */
 struct view *run_view(struct run *run);
+/* What it costs to judge whether a user sees a record: two rows for a leg, and one for a rule. */
+static inline uint32_t run_cost(const struct command *command, const struct decision *decision)
+{
+    return command_cost(command) +
+           (payment_waited(decision->wait.status) ? decision->wait.count / 2 : 0);
+}
 /* What the asker sees of a seq that there is. */
 enum sight run_sight(struct run *run, uint64_t seq);
 

@@ -169,7 +169,7 @@ enum status run_payments_collect(struct run *run, const struct span *span, const
         }
         status =
             store_referred(past_visit(run->txn, span->account.number, visit.previous_seq, &visit));
-        run->looked++;
+        run->looked++; /* the limit bounds this walk, which cannot end early */
     }
     for (uint32_t i = 0; i < *count / 2; i++) {
         const uint64_t seq = seqs[i];
@@ -220,12 +220,16 @@ static enum status newest_first(struct run *run, const struct span *span)
         }
         next = visit.previous_seq;
     }
+    run->looked = 0; /* each page must advance, whatever finding its span has cost */
     while (status == STATUS_OK && next > span->from.seq && !run_full(run)) {
         listed = next;
         status = history_add(run, listed);
         if (status == STATUS_OK) {
             status = store_referred(past_visit(run->txn, span->account.number, listed, &visit));
+        }
+        if (status == STATUS_OK) {
             next = visit.previous_seq;
+            run->looked += visit.cost - 1;
         }
     }
     run->head.cursor = next > span->from.seq ? listed : 0;
@@ -249,6 +253,7 @@ static enum status oldest_first(struct run *run, const struct span *span)
     if (status == STATUS_OK && run->head.code == CODE_OK) {
         status = run_payments_collect(run, span, &from, seqs, &count);
     }
+    run->looked = 0;
     while (status == STATUS_OK && listed < count && !run_full(run)) {
         status = history_add(run, seqs[listed]);
         listed++;
@@ -413,8 +418,8 @@ static enum status line_add(struct run *run, const struct account *account, uint
     struct command command;
     struct line_shown line = {0};
     enum status status = store_referred(store_command(run->txn, seq, &record, &command));
-    run->looked++;
     if (status == STATUS_OK) {
+        run->looked += past_cost(&record.decision);
         status = run_line_fill(run, account, &record, &command.payment, *posted, &line);
     }
     if (status == STATUS_OK) {
@@ -431,6 +436,7 @@ static enum status lines_add(struct run *run, const struct span *span, const str
     uint32_t listed = 0;
     i128 posted = from->posted;
     enum status status = run_payments_collect(run, span, from, seqs, &count);
+    run->looked = 0;
     while (status == STATUS_OK && listed < count && !run_full(run)) {
         status = line_add(run, &span->account, seqs[listed], &posted);
         listed++;

@@ -23,7 +23,19 @@ struct view *run_view(struct run *run)
 
 enum sight run_sight(struct run *run, uint64_t seq)
 {
-    return run->viewer == NULL ? SIGHT_WHOLE : sight_seq(run_view(run), run->viewer, seq);
+    struct record record;
+    struct command command;
+    run->sight_cost = 1;
+    if (run->viewer == NULL) {
+        return SIGHT_WHOLE;
+    }
+    struct view *view = run_view(run);
+    view_fail(view, store_referred(store_command(run->txn, seq, &record, &command)));
+    if (view->error != STATUS_OK) {
+        return SIGHT_NONE;
+    }
+    run->sight_cost = MUTANT("hidden-legs-uncounted") ? 1 : run_cost(&command, &record.decision);
+    return sight_record(view, run->viewer, &command, &record.decision);
 }
 
 bool run_full(const struct run *run)
@@ -114,7 +126,7 @@ static enum status payment_add(struct run *run, uint64_t seq, bool then)
 {
     const enum sight sight = run_sight(run, seq);
     if (sight == SIGHT_NONE) {
-        run->looked++;
+        run->looked += run->sight_cost;
         return STATUS_OK;
     }
     struct payment_shown view;

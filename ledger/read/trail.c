@@ -15,6 +15,7 @@ void trail_init(struct trail *trail, struct store_txn *txn, bool forward)
     trail->forward = forward;
     trail->begun = false;
     trail->count = 0;
+    trail->looked = 0;
     trail->scan_first = 0;
     trail->scan_last = 0;
 }
@@ -25,23 +26,25 @@ static bool is_beyond(const struct trail *trail, uint64_t seq, uint64_t from)
 }
 
 /* Jumps some entries past `from`, and collects the payments on the way back. */
-static enum status ahead_fill(struct store_txn *txn, struct trail_account *own, uint64_t from)
+static enum status ahead_fill(struct trail *trail, struct trail_account *own, uint64_t from)
 {
     const struct account *account = &own->account;
+    struct store_txn *txn = trail->txn;
     struct visit visit;
-    uint32_t looked = 0;
-    enum status status = past_at_seq(txn, account, from, &visit, &looked);
+    enum status status = past_at_seq(txn, account, from, &visit, &trail->looked);
     if (status != STATUS_OK || visit.last >= account->entries_count) {
         return status;
     }
     const uint64_t far = visit.last + TRAIL_AHEAD_MAX;
-    status = past_at_entry(
-        txn, account, far < account->entries_count ? far : account->entries_count, &visit, &looked);
+    status =
+        past_at_entry(txn, account, far < account->entries_count ? far : account->entries_count,
+                      &visit, &trail->looked);
     while (status == STATUS_OK) {
         if (own->ahead_count == TRAIL_AHEAD_MAX || visit.seq <= from) {
             return STATUS_CORRUPT; /* its entries are not numbered in order */
         }
         own->ahead[own->ahead_count++] = visit.seq;
+        trail->looked += visit.cost;
         if (visit.previous_seq <= from) {
             break;
         }
@@ -50,20 +53,20 @@ static enum status ahead_fill(struct store_txn *txn, struct trail_account *own, 
     return status;
 }
 
-static enum status history_next(const struct trail *trail, struct trail_account *own, uint64_t from,
+static enum status history_next(struct trail *trail, struct trail_account *own, uint64_t from,
                                 uint64_t *seq)
 {
     struct visit visit = {0};
-    uint32_t looked = 0;
     enum status status = STATUS_OK;
     if (trail->forward) {
-        status = own->ahead_count == 0 ? ahead_fill(trail->txn, own, from) : STATUS_OK;
+        status = own->ahead_count == 0 ? ahead_fill(trail, own, from) : STATUS_OK;
         *seq = own->ahead_count > 0 ? own->ahead[--own->ahead_count] : 0;
     } else if (trail->begun) {
         status = store_referred(past_visit(trail->txn, own->account.number, from, &visit));
         *seq = visit.previous_seq;
+        trail->looked += visit.cost;
     } else {
-        status = past_at_seq(trail->txn, &own->account, from - 1, &visit, &looked);
+        status = past_at_seq(trail->txn, &own->account, from - 1, &visit, &trail->looked);
         *seq = visit.seq;
     }
     return status;
@@ -84,8 +87,8 @@ static enum status indexed_next(struct store_txn *txn, bool forward, struct part
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-static enum status source_next(const struct trail *trail, struct trail_account *own,
-                               enum source source, uint64_t from)
+static enum status source_next(struct trail *trail, struct trail_account *own, enum source source,
+                               uint64_t from)
 {
     uint64_t *seq = &own->next[source];
     *seq = 0;
@@ -121,18 +124,20 @@ enum status trail_next(struct trail *trail, uint64_t from, uint64_t *seq)
 {
     assert(trail->forward || from > 0);
     enum status status = STATUS_OK;
-    *seq = scanned_next(trail, from);
+    uint64_t nearest = scanned_next(trail, from);
     for (uint32_t i = 0; i < trail->count * TRAIL_SOURCES && status == STATUS_OK; i++) {
         struct trail_account *own = &trail->accounts[i / TRAIL_SOURCES];
         const enum source source = (enum source)(i % TRAIL_SOURCES);
         if (!trail->begun || own->next[source] == from) {
-            status = source_next(trail, own, source, from);
+            status = trail->looked < TRAIL_LOOKS_MAX ? source_next(trail, own, source, from)
+                                                     : STATUS_LIMIT;
         }
         const uint64_t next = own->next[source];
-        if (next != 0 && (*seq == 0 || is_beyond(trail, *seq, next))) {
-            *seq = next;
+        if (next != 0 && (nearest == 0 || is_beyond(trail, nearest, next))) {
+            nearest = next;
         }
     }
+    *seq = status == STATUS_OK ? nearest : *seq;
     trail->begun = true;
     return status;
 }

@@ -15,6 +15,7 @@
 enum {
     TRAIL_ACCOUNTS_MAX = EVENT_ACCOUNTS_MAX + 2 + USER_PATTERNS_MAX,
     TRAIL_AHEAD_MAX = 64,
+    TRAIL_LOOKS_MAX = 4 * LIST_RECORDS_MAX, /* enough to look ahead in all, unless they are wide */
     TRAIL_SOURCES = 4
 };
 
@@ -31,6 +32,7 @@ struct trail {
     bool forward;
     bool begun;
     uint32_t count;
+    uint32_t looked;                /* past_cost of the records that it has read */
     uint64_t scan_first, scan_last; /* the trail has every seq of this range; 0: there is none */
     struct trail_account accounts[TRAIL_ACCOUNTS_MAX];
 };
@@ -50,7 +52,8 @@ enum status MUST_CHECK trail_add_types(struct trail *trail, const struct event_f
 enum status MUST_CHECK trail_accounts_suffice(struct store_txn *txn, const struct user *viewer,
                                               bool *suffice);
 /* The nearest seq beyond `from` in the trail's direction, or 0. After the first call, `from` is the
- * seq that the previous call gave. */
+ * seq that the previous call gave. STATUS_LIMIT: it has read TRAIL_LOOKS_MAX, and is of no further
+ * use. */
 enum status MUST_CHECK trail_next(struct trail *trail, uint64_t from, uint64_t *seq);
 
 #endif
