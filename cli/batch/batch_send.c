@@ -253,6 +253,11 @@ static enum client_exit chunk_ask(struct batch_run *run, struct chunk *chunk)
             continue;
         }
         judge(run, chunk, i, result);
+        /* A node may take only a part each time. The timeout counts from the last progress. */
+        if (!run->atomic && run->outcomes[i].state != BATCH_OPEN) {
+            chunk->deadline_ms =
+                clock_monotonic_ms(clock_system()) + run->console->options.timeout_ms;
+        }
         result = value_next(result);
     }
     if (missing > 0 || result != NULL) {
