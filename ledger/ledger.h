@@ -122,6 +122,7 @@ struct ledger_request {
     struct list node;
     struct text bytes;    /* request form; kept by the caller until answered */
     uint32_t first_level; /* the level to start at, if the ledger has no record yet (level.h) */
+    uint16_t client;      /* its slot (base/shares.h): the requests of one slot keep their order */
     /* The answer. code != CODE_OK: the whole request was refused or is unknown, `outcomes` is then
      * empty. Else `outcomes` holds one outcome per command, in order (none for a barrier). */
     enum code code;
@@ -140,6 +141,12 @@ struct ledger_request {
     uint32_t next;
     uint32_t replays_count; /* posted before, told in a brief answer */
     struct reader rest;
+    uint32_t simulated_legs; /* that a simulation has logged so far */
+    struct {                 /* its work on long holds (long_holds.c) */
+        uint64_t debtor;
+        uint64_t rows; /* not charged yet */
+        bool put_off;  /* an item was `overloaded`, so all later new ones are too */
+    } long_holds;
 };
 
 /* A verified entry on its way through raft. The ledger owns it; it is gone when it was applied
@@ -182,7 +189,8 @@ void ledger_epoch_end(struct ledger *ledger, struct list *answered);
 void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct list *answered);
 
 /*
- * Verifies submitted requests in their order until they are used up or the entry is full.
+ * Verifies submitted requests in their order until they are used up or the entry is full. After an
+ * entry that excess work has filled, the small requests of other clients go first (a *turn*).
  * now_ns: the leader's clock; the entry's time is max(now_ns, last time + 1).
  * *entry is NULL where nothing waits, or where ENTRIES_IN_FLIGHT_MAX entries, or as many accounts
  * as the overlay may hold, are in flight: call again after an apply. Requests refused whole
@@ -207,8 +215,13 @@ enum status MUST_CHECK ledger_is_current(struct ledger *ledger, int64_t now_ns);
 struct ledger_backlog {
     uint64_t commands, cost, bulk;
     struct ledger_request *oldest;
+    /* NULL, or the first request if the next entry begins with a turn for all other clients. */
+    const struct ledger_request *gives_way;
 };
 struct ledger_backlog ledger_backlog(const struct ledger *ledger);
+
+/* Sets the monotonic time by which the clients' budgets for long holds refill, on any node. */
+void ledger_budgets_tick(struct ledger *ledger, uint64_t now_ns);
 
 /* ---- the log (every node) ----------------------------------------------------------------- */
 

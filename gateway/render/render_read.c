@@ -486,7 +486,8 @@ bool read_write(const struct call *call, struct buffer *out, struct told *told)
             error.param = TEXT("effective_before");
             error.unrecorded = true;
         } else if (head.code == CODE_BATCH_TOO_LARGE) {
-            write_format(&message, SIMULATE_TOO_LARGE);
+            write_format(&message, "a simulation can have at most 256 legs in all, and limited "
+                                   "work on long holds. Send fewer items");
         } else if (head.code == CODE_NOT_ALLOWED && call->query.kind == QUERY_ID_LIST) {
             write_format(
                 &message,

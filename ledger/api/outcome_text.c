@@ -405,6 +405,8 @@ void outcome_message(const struct outcome *outcome, struct buffer *out)
     } else if (outcome->code == CODE_NOT_ALLOWED && outcome->kind == COMMAND_PAYMENT &&
                outcome->field != FIELD_NONE && outcome->subject.size > 0) {
         leg_message(outcome, out);
+    } else if (outcome->code == CODE_OVERLOADED && outcome->field != FIELD_NONE) {
+        write_format(out, "this user has used up its budget for work on long holds; retry later");
     } else if (outcome->status == PAYMENT_LAPSED) {
         write_format(out, "the payment was not approved in time");
     } else if (outcome->code == CODE_NOT_APPROVED && outcome->subject.size > 0) {

@@ -75,6 +75,8 @@ void classify(struct view *view, int64_t time_ns, struct command *command, struc
         if (command->payment.use_expiring) {
             spending_cost_note(view, &command->payment, time_ns);
         }
+        /* The response shows a payment that is no longer pending, and its legs are not known. */
+        view->rows_read += command->payment.legs_count == 0 ? WORK_SHOWN_ROWS * LEGS_MAX : 0;
         return;
     }
     if (!row->seen(view, command, &seen)) {

@@ -47,13 +47,24 @@ struct item {
 struct pending {
     struct list node;
     struct ledger_entry entry;
-    uint64_t tag;       /* in the overlay */
-    uint32_t count;     /* commands in the entry */
-    uint32_t cost;      /* of these and of replays */
-    uint32_t ends_cost; /* the part of `cost` that is expiries */
+    uint64_t tag;        /* in the overlay */
+    uint32_t count;      /* commands in the entry */
+    uint32_t cost;       /* of these and of replays */
+    uint32_t ends_cost;  /* the part of `cost` that is expiries */
+    uint32_t excess;     /* the part of `cost` that is work beyond the usual (work.c) */
+    uint32_t excess_max; /* from here on, a batch continues in a later entry */
     struct item *items;
     uint32_t items_count;
     uint32_t items_capacity;
+};
+
+/* What clients owe for their work on long holds (long_holds.c). */
+struct budgets {
+    uint64_t now_ns;
+    struct debt {
+        uint64_t debtor;
+        uint64_t paid_ns; /* when its budget is full again */
+    } debts[LONG_HOLD_DEBTORS_MAX];
 };
 
 struct ledger {
@@ -111,6 +122,9 @@ struct ledger {
     uint64_t waiting_bulk; /* that part of it which is in requests of more than an entry */
     uint32_t wide_legs;    /* of WIDE_LEGS_BURST that were used up at wide_ns */
     int64_t wide_ns;
+    bool turn_is_due;        /* excess work has filled the last entry */
+    struct budgets *budgets; /* `own_budgets`; in a simulator, those of its ledger */
+    struct budgets own_budgets;
     struct list in_flight; /* pending entries, oldest first */
     uint32_t in_flight_count;
     struct list spare;     /* pending entries for the next use */
@@ -221,6 +235,32 @@ uint32_t wide_legs(const struct command *command);
 void wide_tick(struct ledger *ledger, int64_t now_ns);
 /* False: there is no room for so many at present, and none are taken. */
 bool wide_take(struct ledger *ledger, uint32_t legs);
+
+/* ---- work.c -------------------------------------------------------------------------------- */
+
+/* The rows that speculative execution has read so far. */
+static inline uint64_t work_rows(const struct ledger *ledger)
+{
+    return ledger->overlay.view.rows_read + ledger->trial.view.rows_read;
+}
+/* The rows that the cost of a resolved command covers. */
+uint32_t work_usual_rows(const struct command *command);
+/* Adds the rows beyond the usual ones to the entry's cost. request NULL: the leader's own work. */
+void work_charge(struct pending *pending, const struct ledger_request *request, uint64_t rows,
+                 uint64_t usual_rows);
+
+/* ---- long_holds.c -------------------------------------------------------------------------- */
+
+/* The client whose budget pays if this new, resolved command works on a long hold. 0: none does. */
+uint64_t long_hold_debtor(struct view *view, const struct ledger_request *request,
+                          const struct command *command);
+/* Does the command end or lower a long hold? */
+bool long_hold_is_read(struct view *view, const struct payment *payment);
+/* Before such a command: CODE_OK, CODE_OVERLOADED or CODE_BATCH_TOO_LARGE. */
+enum code long_hold_admit(const struct ledger *ledger, struct ledger_request *request,
+                          uint64_t debtor);
+/* Charges request->long_holds.rows to the budget, and resets them. */
+void long_hold_settle(struct ledger *ledger, struct ledger_request *request);
 
 /* ---- ends.c -------------------------------------------------------------------------------- */
 

@@ -28,6 +28,7 @@ void ledger_init(struct ledger *ledger, const struct ledger_options *options)
     list_init(&ledger->waiting);
     list_init(&ledger->in_flight);
     list_init(&ledger->spare);
+    ledger->budgets = &ledger->own_budgets;
     overlay_init(&ledger->overlay, &ledger->store_view.view);
     overlay_init(&ledger->trial, &ledger->overlay.view);
 }

@@ -33,6 +33,8 @@ struct pending *pending_take(struct ledger *ledger)
     pending->count = 0;
     pending->cost = 0;
     pending->ends_cost = 0;
+    pending->excess = 0;
+    pending->excess_max = ENTRY_EXCESS_ENOUGH;
     return pending;
 }
 

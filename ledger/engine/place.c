@@ -85,13 +85,53 @@ static enum place append(struct ledger *ledger, struct pending *pending,
     return bytes->failed ? PLACE_FAILED : PLACE_DONE;
 }
 
+/* As append, for a new command of a request that the limits on work may refuse first. */
+static enum place append_new(struct ledger *ledger, struct pending *pending,
+                             const struct execution *execution, const struct command *command,
+                             struct item *item)
+{
+    struct view *view = &ledger->overlay.view;
+    struct ledger_request *request = item->request;
+    const uint64_t debtor = long_hold_debtor(view, request, command);
+    const bool is_long =
+        debtor != 0 && !request->long_holds.put_off && long_hold_is_read(view, &command->payment);
+    const enum code code = is_long ? long_hold_admit(ledger, request, debtor) : CODE_OK;
+    if (code != CODE_OK && request->simulated) {
+        request->code = code;
+        return PLACE_REFUSED;
+    }
+    /* A later item may need this one's money, and its refusal would be recorded for good. */
+    request->long_holds.put_off |= code != CODE_OK && !MUTANT("later-items-decided");
+    if (code != CODE_OK || request->long_holds.put_off || !wide_take(ledger, wide_legs(command))) {
+        item_refuse(item, command, CODE_OVERLOADED, FIELD_NONE, 0);
+        item->field = code != CODE_OK ? payment_kind_field(&command->payment) : FIELD_NONE;
+        return PLACE_DONE;
+    }
+    const uint64_t rows_before = view->rows_read;
+    const enum place place =
+        encode(ledger, command) ? append(ledger, pending, execution, command, item) : PLACE_FAILED;
+    /* An unrecorded refusal is free, or it could use up the budget of each retry of its batch. */
+    if (place != PLACE_DONE || item->disposition != ITEM_IN_ENTRY) {
+        return place;
+    }
+    request->long_holds.rows += is_long ? view->rows_read - rows_before : 0;
+    if (request->simulated) {
+        request->simulated_legs += command->payment.legs_count;
+        return request->simulated_legs > SIMULATE_LEGS_MAX ? PLACE_FULL : PLACE_DONE;
+    }
+    long_hold_settle(ledger, request);
+    return PLACE_DONE;
+}
+
 /* The next command of the request; request->rest moves only if it found its place. */
 static enum place place_command(struct ledger *ledger, struct pending *pending,
                                 const struct execution *execution, struct ledger_request *request)
 {
-    if (pending->items_count == ENTRY_COMMANDS_MAX || pending->cost >= ENTRY_COMMANDS_MAX) {
+    if (pending->items_count == ENTRY_COMMANDS_MAX || pending->cost >= ENTRY_COMMANDS_MAX ||
+        pending->excess >= pending->excess_max) {
         return PLACE_FULL;
     }
+    const uint64_t rows_before = ledger->overlay.view.rows_read;
     struct item *item = pending_add(pending, request);
     if (item == NULL) {
         return PLACE_FAILED;
@@ -113,13 +153,9 @@ static enum place place_command(struct ledger *ledger, struct pending *pending,
         item_refuse(item, &command, CODE_FIELD_INVALID, FIELD_NONE, 0);
         item->field = FIELD_REFERENCE;
     }
-    if (item->disposition == ITEM_IN_ENTRY && !wide_take(ledger, wide_legs(&command))) {
-        item_refuse(item, &command, CODE_OVERLOADED, FIELD_NONE, 0);
-    }
     enum place place = PLACE_DONE;
     if (item->disposition == ITEM_IN_ENTRY) {
-        place = encode(ledger, &command) ? append(ledger, pending, execution, &command, item)
-                                         : PLACE_FAILED;
+        place = append_new(ledger, pending, execution, &command, item);
     }
     if (item->disposition != ITEM_IN_ENTRY &&
         !check_append(ledger, pending, pending->items_count - 1, REQUEST_SINGLE, asked)) {
@@ -130,6 +166,10 @@ static enum place place_command(struct ledger *ledger, struct pending *pending,
         return place;
     }
     pending->cost += command_cost(&command);
+    const uint64_t rows = ledger->overlay.view.rows_read - rows_before;
+    if (rows > WORK_COMMAND_ROWS) {
+        work_charge(pending, request, rows, work_usual_rows(&command));
+    }
     request->rest = rest;
     request->next++;
     item->last = request->next == request->count;
@@ -145,9 +185,11 @@ enum place place_own(struct ledger *ledger, struct pending *pending,
     }
     item_identify(item, command);
     item->disposition = ITEM_IN_ENTRY;
+    const uint64_t rows_before = work_rows(ledger);
     const enum place place = append(ledger, pending, execution, command, item);
     pending->items_count -= place == PLACE_DONE ? 0 : 1;
     pending->cost += command_cost(command);
+    work_charge(pending, NULL, work_rows(ledger) - rows_before, work_usual_rows(command));
     return place;
 }
 

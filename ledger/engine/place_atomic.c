@@ -18,8 +18,10 @@ struct survey {
     uint32_t wide_legs;
     uint32_t examined;  /* expiring accounts, which the request's cost does not have */
     uint32_t hold_ends; /* payments that may change the mandates of a hold */
-    bool hopeless;      /* a mismatch, or a replay of a payment that is refused or waits */
+    uint32_t usual_rows;
+    bool hopeless; /* a mismatch, or a replay of a payment that is refused or waits */
     bool too_large;
+    bool overloaded; /* its client's budget for long holds is overdrawn */
     /* An up_to amount depends on the effects of the items before it. A survey that meets a payment
      * with extras therefore starts again, and then executes each item on the trial overlay. */
     bool wants_effects;
@@ -87,6 +89,31 @@ static bool survey_new(struct ledger *ledger, const struct execution *execution,
     return true;
 }
 
+/* As survey_new, unless the limits on work end the survey. Only execution measures that work. */
+static bool survey_limited(struct ledger *ledger, const struct execution *execution,
+                           struct ledger_request *request, const struct command *command,
+                           struct survey *survey)
+{
+    struct view *view = &ledger->trial.view;
+    const uint64_t debtor = survey->refused ? 0 : long_hold_debtor(view, request, command);
+    const bool is_long = debtor != 0 && long_hold_is_read(view, &command->payment);
+    /* An unexecuted raise would hide its hold's earlier records from the items after it. */
+    if (!survey->executes && (is_long || (debtor != 0 && command->payment.kind == KIND_RAISE))) {
+        survey->wants_effects = true;
+        return true;
+    }
+    const enum code code = is_long ? long_hold_admit(ledger, request, debtor) : CODE_OK;
+    const uint64_t rows_before = view->rows_read;
+    if (code == CODE_OK && !survey_new(ledger, execution, command, survey)) {
+        return false;
+    }
+    request->long_holds.rows += is_long ? view->rows_read - rows_before : 0;
+    survey->overloaded = code == CODE_OVERLOADED;
+    survey->too_large |= code == CODE_BATCH_TOO_LARGE ||
+                         (request->simulated && survey->sides / 2 > SIMULATE_LEGS_MAX);
+    return true;
+}
+
 /* Adds an item for each payment of the batch. False: no memory, or the view's error. */
 static bool survey_batch(struct ledger *ledger, struct pending *pending,
                          const struct execution *execution, struct ledger_request *request,
@@ -94,7 +121,9 @@ static bool survey_batch(struct ledger *ledger, struct pending *pending,
 {
     struct reader rest = request->rest;
     struct view *view = &ledger->trial.view;
-    for (uint32_t i = 0; i < request->count && !survey->too_large; i++) {
+    for (uint32_t i = 0;
+         i < request->count && !survey->too_large && !survey->overloaded && !survey->wants_effects;
+         i++) {
         struct item *item = pending_add(pending, request);
         if (item == NULL) {
             return false;
@@ -119,13 +148,14 @@ static bool survey_batch(struct ledger *ledger, struct pending *pending,
             return true;
         }
         item->last = i + 1 == request->count;
+        survey->usual_rows += WORK_ATOMIC_PASSES * work_usual_rows(&command);
         if (item->disposition == ITEM_FIXED) {
             survey->hopeless = true;
         } else if (item->disposition == ITEM_REPLAY) {
             /* A payment of this very batch shares the batch's fate. */
             const bool before = item->replay < ledger->next_seq;
             survey->hopeless = survey->hopeless || (before && item->code != CODE_OK);
-        } else if (!survey_new(ledger, execution, &command, survey)) {
+        } else if (!survey_limited(ledger, execution, request, &command, survey)) {
             return false;
         }
     }
@@ -239,7 +269,8 @@ static void bar_show(struct view *view, int64_t time_ns, struct ledger_request *
 }
 
 static enum place place_batch(struct ledger *ledger, struct pending *pending,
-                              const struct execution *execution, struct ledger_request *request)
+                              const struct execution *execution, struct ledger_request *request,
+                              struct survey *survey)
 {
     enum { HEAD_BYTES_MAX = 4 };
     assert(request->next == 0 && request->count <= BATCH_ITEMS_MAX);
@@ -247,40 +278,39 @@ static enum place place_batch(struct ledger *ledger, struct pending *pending,
     if (request->count > ENTRY_COMMANDS_MAX - items_before) {
         return PLACE_FULL;
     }
-    struct survey survey = {0};
-    if (!survey_run(ledger, pending, execution, request, &survey)) {
+    if (!survey_run(ledger, pending, execution, request, survey)) {
         return PLACE_FAILED;
     }
     const size_t size = ledger->scratch.size + HEAD_BYTES_MAX;
     const uint32_t counters =
-        limits_counters_max(&ledger->overlay.view, survey.sides / 2, survey.hold_ends);
-    if (survey.too_large || counters > OVERLAY_KEYS_MAX ||
+        limits_counters_max(&ledger->overlay.view, survey->sides / 2, survey->hold_ends);
+    if (survey->overloaded || survey->too_large || counters > OVERLAY_KEYS_MAX ||
         size > ENTRY_BYTES_MAX - ENTRY_HEADER_BYTES) {
         pending->items_count = items_before;
-        request->code = CODE_BATCH_TOO_LARGE;
+        request->code = survey->overloaded ? CODE_OVERLOADED : CODE_BATCH_TOO_LARGE;
         return PLACE_REFUSED;
     }
-    if (survey.hopeless) {
+    if (survey->hopeless) {
         give_up(ledger, &pending->items[items_before], request->count);
         request->next = request->count;
         return PLACE_DONE;
     }
-    const bool overlay_full = !overlay_has_room(&ledger->overlay, survey.sides, counters);
+    const bool overlay_full = !overlay_has_room(&ledger->overlay, survey->sides, counters);
     if (overlay_full || size > ENTRY_BYTES_MAX - pending->entry.bytes.size) {
         ledger->overlay_full = ledger->overlay_full || overlay_full;
         pending->items_count = items_before;
         return PLACE_FULL;
     }
-    if (!wide_take(ledger, survey.wide_legs)) {
+    if (!wide_take(ledger, survey->wide_legs)) {
         pending->items_count = items_before;
         request->code = CODE_OVERLOADED;
         return PLACE_REFUSED;
     }
-    pending->cost += request->cost + survey.examined;
+    pending->cost += request->cost + survey->examined;
     request->next = request->count;
     struct group_bar bar = {.code = CODE_OK};
     const enum place place =
-        survey.count == 0 ? PLACE_DONE : append_group(ledger, pending, execution, &survey, &bar);
+        survey->count == 0 ? PLACE_DONE : append_group(ledger, pending, execution, survey, &bar);
     if (bar.code != CODE_OK) {
         bar_show(&ledger->overlay.view, execution->time_ns, request, &pending->items[items_before],
                  &bar);
@@ -289,12 +319,14 @@ static enum place place_batch(struct ledger *ledger, struct pending *pending,
     return place;
 }
 
-enum place place_atomic(struct ledger *ledger, struct pending *pending,
-                        const struct execution *execution, struct ledger_request *request)
+/* Places the batch, or else a check of it. */
+static enum place place_checked(struct ledger *ledger, struct pending *pending,
+                                const struct execution *execution, struct ledger_request *request,
+                                struct survey *survey)
 {
     const uint32_t items_before = pending->items_count;
     const uint32_t count_before = pending->count;
-    const enum place place = place_batch(ledger, pending, execution, request);
+    const enum place place = place_batch(ledger, pending, execution, request, survey);
     struct reader rest = request->rest;
     const size_t size = reader_left(&rest);
     if (place != PLACE_DONE || pending->count != count_before ||
@@ -308,4 +340,18 @@ enum place place_atomic(struct ledger *ledger, struct pending *pending,
     pending->items_count = items_before;
     request->next = 0;
     return PLACE_FULL;
+}
+
+enum place place_atomic(struct ledger *ledger, struct pending *pending,
+                        const struct execution *execution, struct ledger_request *request)
+{
+    const uint64_t rows_before = work_rows(ledger);
+    struct survey survey = {0};
+    const enum place place = place_checked(ledger, pending, execution, request, &survey);
+    work_charge(pending, request, work_rows(ledger) - rows_before, survey.usual_rows);
+    if (place == PLACE_FULL) {
+        request->long_holds.rows = 0; /* its own debt must not refuse it in the next entry */
+    }
+    long_hold_settle(ledger, request);
+    return place;
 }

@@ -18,7 +18,6 @@ struct simulator {
     struct view *applied;
     struct pending *pending;
     uint32_t next; /* item to answer */
-    uint32_t legs;
     enum status status;
 };
 
@@ -48,7 +47,6 @@ static void command_answer(void *data, uint32_t number, const struct entry_item 
     (void)head;
     struct simulator *simulator = data;
     simulator->ledger.next_seq++;
-    simulator->legs += command_cost(command);
     if (simulator->status != STATUS_OK) {
         return;
     }
@@ -87,7 +85,6 @@ static void state_reset(struct simulator *simulator, const struct ledger *ledger
     simulator->ledger.next_seq = ledger->position.seq + 1;
     simulator->ledger.wide_legs = 0;
     simulator->next = 0;
-    simulator->legs = 0;
     simulator->status = STATUS_OK;
 }
 
@@ -102,18 +99,19 @@ static enum status request_simulate(struct simulator *simulator, const struct le
     state_reset(simulator, ledger);
     buffer_clear(&simulator->pending->entry.bytes); /* it needs no header */
     const enum place place = place_request(scratch, simulator->pending, &execution, request);
+    long_hold_settle(scratch, request);
     if (scratch->shown->error != STATUS_OK || place == PLACE_FAILED) {
         return scratch->shown->error != STATUS_OK ? scratch->shown->error : STATUS_NO_MEMORY;
     }
     if (place != PLACE_DONE) {
-        request->code = CODE_BATCH_TOO_LARGE;
+        request->code = place == PLACE_REFUSED ? request->code : CODE_BATCH_TOO_LARGE;
         return STATUS_OK;
     }
     state_reset(simulator, ledger);
     store_draft_set(ledger->txn, scratch->shown);
     entry_answer(simulator, &execution);
     store_draft_set(ledger->txn, NULL);
-    request->code = simulator->legs > SIMULATE_LEGS_MAX ? CODE_BATCH_TOO_LARGE : CODE_OK;
+    request->code = CODE_OK;
     return scratch->shown->error != STATUS_OK ? scratch->shown->error : simulator->status;
 }
 
@@ -128,6 +126,7 @@ static struct simulator *simulator_take(struct ledger *ledger)
         }
         ledger_init(&simulator->ledger, &(struct ledger_options){.metrics = &simulator->metrics});
         simulator->ledger.shown = &simulator->ledger.overlay.view;
+        simulator->ledger.budgets = ledger->budgets;
         simulator->applied = &ledger->store_view.view;
         ledger->simulator = simulator;
     }

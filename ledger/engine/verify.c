@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "base/shares.h"
 #include "ledger/model/level.h"
 #include "ledger/rules/resolve.h"
 
@@ -29,6 +30,7 @@ void ledger_epoch_begin(struct ledger *ledger, uint64_t epoch, uint64_t term)
     ledger->mispredicted = false;
     ledger->is_deposed = false;
     ledger->overlay_full = false;
+    ledger->turn_is_due = false;
     ends_begin(ledger);
     ledger->epoch = epoch;
     ledger->term = term;
@@ -169,6 +171,9 @@ void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct
     request->replays_count = 0;
     request->simulated = false;
     request->checked = false;
+    request->long_holds.rows = 0;
+    request->long_holds.put_off = false;
+    assert(request->client < SHARE_SLOTS);
     if (!ledger->in_epoch) {
         answer_whole(ledger, request, CODE_LEADERSHIP_LOST, answered);
         return;
@@ -199,6 +204,9 @@ struct ledger_backlog ledger_backlog(const struct ledger *ledger)
                                      .cost = ledger->waiting_cost,
                                      .bulk = ledger->waiting_bulk};
     assert(IMPLIES(backlog.commands > 0, !list_empty(&ledger->waiting)));
+    if (ledger->turn_is_due && !list_empty(&ledger->waiting)) {
+        backlog.gives_way = CONTAINER_OF(ledger->waiting.next, struct ledger_request, node);
+    }
     /* Only a few in bulk are taken at a time. */
     LIST_FOREACH(node, &ledger->waiting)
     {
@@ -227,47 +235,104 @@ struct uuid entry_id_make(const struct ledger *ledger)
     return id;
 }
 
-static enum status fill(struct ledger *ledger, struct pending *pending,
-                        const struct execution *execution, struct list *answered)
+static bool has_room(const struct pending *pending)
+{
+    return pending->items_count < ENTRY_COMMANDS_ENOUGH && pending->cost < ENTRY_COMMANDS_ENOUGH &&
+           pending->excess < ENTRY_EXCESS_ENOUGH;
+}
+
+/* Places what fits of a waiting request. A request that is placed whole or refused waits no more.
+ */
+static enum place waiting_place(struct ledger *ledger, struct pending *pending,
+                                const struct execution *execution, struct ledger_request *request,
+                                struct list *answered)
+{
+    const enum place place = place_request(ledger, pending, execution, request);
+    if (ledger->overlay.view.error != STATUS_OK || place == PLACE_FAILED) {
+        return PLACE_FAILED;
+    }
+    if (place == PLACE_FULL) {
+        return place;
+    }
+    list_remove(&request->node);
+    assert(ledger->waiting_commands >= request->count);
+    assert(ledger->waiting_cost >= request->cost);
+    ledger->waiting_commands -= request->count;
+    ledger->waiting_cost -= request->cost;
+    ledger->waiting_bulk -= bulk_cost(request);
+    if (place == PLACE_REFUSED) {
+        answer_whole(ledger, request, request->code, answered);
+    }
+    return place;
+}
+
+/*
+ * Lets barriers and the small requests of other clients overtake the first request. Each client may
+ * add FAIR_ROUND_COST of excess, and stops at its first request that stays. False: it failed.
+ */
+static bool turn_fill(struct ledger *ledger, struct pending *pending,
+                      const struct execution *execution, struct list *answered)
+{
+    uint32_t spent[SHARE_SLOTS] = {0};
+    spent[CONTAINER_OF(ledger->waiting.next, struct ledger_request, node)->client] =
+        FAIR_ROUND_COST;
+    enum place place = PLACE_DONE;
+    for (struct list *node = ledger->waiting.next->next;
+         node != &ledger->waiting && has_room(pending) && place != PLACE_FAILED;) {
+        struct ledger_request *request = CONTAINER_OF(node, struct ledger_request, node);
+        uint32_t *own = &spent[request->client];
+        node = node->next;
+        if (request->cost > FAIR_SMALL_COST || request->raises_level) {
+            *own = MUTANT("turn-overtakes-own") ? *own : FAIR_ROUND_COST;
+        } else if (*own < FAIR_ROUND_COST || request->mode == REQUEST_BARRIER) {
+            const uint32_t before = pending->excess;
+            pending->excess_max = before + FAIR_ROUND_COST - *own;
+            place = waiting_place(ledger, pending, execution, request, answered);
+            *own += place == PLACE_FULL ? FAIR_ROUND_COST : pending->excess - before;
+        }
+    }
+    pending->excess_max = ENTRY_EXCESS_ENOUGH;
+    return place != PLACE_FAILED;
+}
+
+/* False: the view's error, or no memory. */
+static bool fill(struct ledger *ledger, struct pending *pending, const struct execution *execution,
+                 struct list *answered)
 {
     overlay_begin(&ledger->overlay, pending->tag);
     if (!ends_place(ledger, pending, execution)) {
-        return ledger->overlay.view.error != STATUS_OK ? ledger->overlay.view.error
-                                                       : STATUS_NO_MEMORY;
+        return false;
     }
-    bool full = false;
+    if (!has_room(pending) || list_empty(&ledger->waiting)) {
+        ends_look(ledger, !list_empty(&ledger->waiting));
+        return true;
+    }
+    if (ledger->turn_is_due && !turn_fill(ledger, pending, execution, answered)) {
+        return false;
+    }
+    enum place place = PLACE_DONE;
+    bool advanced = false;
     uint32_t warmed = 0;
-    while (!list_empty(&ledger->waiting) && pending->items_count < ENTRY_COMMANDS_ENOUGH &&
-           pending->cost < ENTRY_COMMANDS_ENOUGH) {
+    while (!list_empty(&ledger->waiting) && has_room(pending) && place != PLACE_FULL) {
         struct ledger_request *request =
             CONTAINER_OF(ledger->waiting.next, struct ledger_request, node);
         if (request->raises_level && pending->items_count > 0) {
-            break; /* an entry states one level, so a raise begins a new entry */
-        }
-        warmed = (warmed > 0 ? warmed : warm_requests(ledger)) - 1;
-        const enum place place = place_request(ledger, pending, execution, request);
-        if (ledger->overlay.view.error != STATUS_OK) {
-            return ledger->overlay.view.error;
-        }
-        if (place == PLACE_FAILED) {
-            return STATUS_NO_MEMORY;
-        }
-        if (place == PLACE_FULL) {
-            full = true;
+            place = PLACE_FULL; /* an entry states one level, so a raise begins a new entry */
             break;
         }
-        list_remove(&request->node);
-        assert(ledger->waiting_commands >= request->count);
-        assert(ledger->waiting_cost >= request->cost);
-        ledger->waiting_commands -= request->count;
-        ledger->waiting_cost -= request->cost;
-        ledger->waiting_bulk -= bulk_cost(request);
-        if (place == PLACE_REFUSED) {
-            answer_whole(ledger, request, request->code, answered);
+        warmed = (warmed > 0 ? warmed : warm_requests(ledger)) - 1;
+        const uint32_t next = request->next;
+        place = waiting_place(ledger, pending, execution, request, answered);
+        if (place == PLACE_FAILED) {
+            return false;
         }
+        advanced = advanced || place != PLACE_FULL || request->next > next;
     }
-    ends_look(ledger, full);
-    return ledger->overlay.view.error;
+    /* If a turn left no room for the first request, the next entry begins with that request. */
+    ledger->turn_is_due = pending->excess >= ENTRY_EXCESS_ENOUGH &&
+                          (advanced || MUTANT("turns-starve")) && !MUTANT("no-turns");
+    ends_look(ledger, place == PLACE_FULL);
+    return true;
 }
 
 enum status ledger_verify(struct ledger *ledger, int64_t now_ns, struct ledger_entry **entry,
@@ -299,10 +364,11 @@ enum status ledger_verify(struct ledger *ledger, int64_t now_ns, struct ledger_e
                                   .digest = ledger->position.digest};
     pending->entry.id = header.id;
     entry_begin(&pending->entry.bytes);
-    const enum status status = fill(ledger, pending, &execution, answered);
-    if (status != STATUS_OK || pending->items_count == 0) {
+    const bool filled = fill(ledger, pending, &execution, answered);
+    const enum status status = ledger->overlay.view.error;
+    if (!filled || status != STATUS_OK || pending->items_count == 0) {
         pending_give_back(ledger, pending);
-        return status;
+        return filled || status != STATUS_OK ? status : STATUS_NO_MEMORY;
     }
     header.count = pending->count;
     header.level = (uint16_t)view_level(&ledger->overlay.view);

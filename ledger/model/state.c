@@ -58,6 +58,7 @@ bool state_record(struct view *view, uint64_t seq, struct decision *decision, st
     if (view_get(view, TABLE_PAYMENTS, key_of_number(&seq), &bytes)) {
         reader = reader_of(bytes.data, bytes.size);
     }
+    view->rows_read += bytes.size / WORK_ROW_BYTES;
     if (!record_head_read(&reader, seq, decision, form)) {
         view_fail(view, STATUS_CORRUPT);
         return false;
@@ -133,7 +134,11 @@ static bool payment_at(struct view *view, uint64_t seq, struct payment_seen *see
                                   .time_ns = decision.time_ns,
                                   .command = form,
                                   .erased = decision.metadata_form == METADATA_ERASED};
-    return !payment_waited(decision.wait.status) || waited_at(view, seen);
+    if (!payment_waited(decision.wait.status)) {
+        return true;
+    }
+    seen->rules_count = decision.wait.count;
+    return waited_at(view, seen);
 }
 
 bool state_payment_seq(struct view *view, const struct uuid *id, uint64_t *seq)

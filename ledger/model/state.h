@@ -15,8 +15,9 @@ struct payment_seen {
     uint64_t now_seq; /* of the step that ended its wait for approval; else the same */
     enum code code;   /* now; CODE_APPROVAL_NEEDED while it waits */
     int64_t time_ns;
-    struct text command; /* entry form, borrowed until the next call on the view */
-    bool erased;         /* the metadata in `command` */
+    struct text command;  /* entry form, borrowed until the next call on the view */
+    bool erased;          /* the metadata in `command` */
+    uint32_t rules_count; /* that made it wait for approval */
 };
 
 /* What others took of a payment afterwards (ledger/rules/original.h). */

@@ -59,6 +59,9 @@ struct view {
     struct user sender;
     bool period_known; /* `period` is a copy of its row: see period_settings() */
     struct period_settings period;
+    /* A measure of work (ledger/engine/work.c). It differs between nodes, so no rule may read it.
+     */
+    uint64_t rows_read;
 };
 
 /* Remembers an operating error: the first one stays. */
@@ -69,6 +72,7 @@ static inline void view_fail(struct view *view, enum status error)
 
 static inline bool view_get(struct view *view, enum table table, struct text key, void *value)
 {
+    view->rows_read++;
     return view->functions->get(view, table, key, value);
 }
 

@@ -141,6 +141,41 @@ static u128 amount_freed(const struct payment *payment, const u128 held[LEGS_MAX
                                        : 0;
 }
 
+/* The record at which the walk back begins; 0: the hold was neither raised nor lowered. */
+static uint64_t walk_start(const struct followed *followed)
+{
+    return followed->raise_seq > followed->lower_seq ? followed->raise_seq : followed->lower_seq;
+}
+
+bool restore_is_long(struct view *view, const struct uuid *hold)
+{
+    struct followed followed;
+    uint64_t seq = 0;
+    if (!state_payment_seq(view, hold, &seq)) {
+        return false;
+    }
+    state_followed(view, seq, 0, &followed);
+    seq = followed.raise_seq != 0 ? walk_start(&followed) : 0;
+    uint32_t changes = 0;
+    for (uint32_t records = 1; seq != 0; records++) {
+        struct decision then;
+        struct command command;
+        struct text form;
+        if (!state_record(view, seq, &then, &form)) {
+            return false;
+        }
+        struct reader reader = reader_of(form.data, form.size);
+        const bool is_refund = command_read(&reader, &command, NULL) == STATUS_OK &&
+                               command.payment.kind == KIND_REFUND;
+        changes += is_refund ? 0 : 1;
+        if (changes > LONG_HOLD_CHANGES || records > LONG_HOLD_RECORDS) {
+            return true;
+        }
+        seq = then.follower_before;
+    }
+    return false;
+}
+
 void restore_limits(struct view *view, const struct payment *payment, const u128 held[LEGS_MAX],
                     struct decision *decision)
 {
@@ -168,8 +203,7 @@ void restore_limits(struct view *view, const struct payment *payment, const u128
     if (!is_nothing(of_hold, payment->legs_count)) {
         (void)record_restore(&restoring, hold_seq, of_hold);
     }
-    uint64_t seq =
-        followed.raise_seq > followed.lower_seq ? followed.raise_seq : followed.lower_seq;
+    uint64_t seq = walk_start(&followed);
     for (uint32_t i = 0;
          i < RESTORE_RECORDS_MAX && seq != 0 && !is_nothing(of_raises, payment->legs_count); i++) {
         seq = record_restore(&restoring, seq, of_raises);

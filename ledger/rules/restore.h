@@ -19,7 +19,14 @@
 void restore_limits(struct view *view, const struct payment *payment, const u128 held[LEGS_MAX],
                     struct decision *decision);
 
-/* The same for limits with `restores_unapproved`, at the step that refuses a pending payment. */
+/*
+ * Could restore_limits look back far for a payment that follows this hold now? It reads at most
+ * LONG_HOLD_RECORDS + 1 records. Only the leader asks, before it decides a payment.
+ */
+bool restore_is_long(struct view *view, const struct uuid *hold);
+
+/* The same as restore_limits for limits with `restores_unapproved`, at the step that refuses a
+ * pending payment. */
 void restore_unapproved(struct view *view, const struct payment *step, struct decision *decision);
 
 #endif

@@ -43,6 +43,9 @@ bool payment_create_seen(struct view *view, const struct command *command, struc
         view_fail(view, STATUS_CORRUPT);
         return false;
     }
+    /* The response is made when the entry is applied, but it counts towards the entry's size. */
+    view->rows_read +=
+        (uint64_t)WORK_SHOWN_ROWS * (seen->command.payment.legs_count + recorded.rules_count);
     if (recorded.erased) {
         seen->command.payment.metadata = TEXT("");
     }

@@ -44,6 +44,12 @@ static bool below(struct overlay *overlay, bool found)
     return found;
 }
 
+/* Unlike view_get, this does not count the row a second time. */
+static bool base_get(struct overlay *overlay, enum table table, struct text key, void *value)
+{
+    return below(overlay, overlay->base->functions->get(overlay->base, table, key, value));
+}
+
 /* Values of any size stand among the texts. */
 static uint32_t held_bytes(enum table table)
 {
@@ -71,7 +77,7 @@ static bool record_get(struct overlay *overlay, struct text key, void *value)
         return true;
     }
     return ring_get(&overlay->records, get_u64((const uint8_t *)key.data), value) ||
-           below(overlay, view_get(overlay->base, TABLE_PAYMENTS, key, value));
+           base_get(overlay, TABLE_PAYMENTS, key, value);
 }
 
 /* A copy that lives as long as the entry is in flight; NULL: no memory. */
@@ -99,7 +105,7 @@ static bool get(struct view *view, enum table table, struct text key, void *valu
     }
     void *held = map_find(&overlay->maps[table], key.data, key.size);
     if (held == NULL || (table == TABLE_ACCOUNTS && MUTANT("overlay-blind"))) {
-        return below(overlay, view_get(overlay->base, table, key, value));
+        return base_get(overlay, table, key, value);
     }
     if (is_deleted(table, held)) {
         return false;

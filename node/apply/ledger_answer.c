@@ -115,6 +115,7 @@ static void read_answer(struct ledger_thread *thread, struct job *job)
         return;
     }
     if (job->kind == JOB_READ) {
+        ledger_budgets_tick(thread->options.ledger, thread->now_ns); /* for a simulation */
         enum status status = ledger_query(thread->options.ledger, &call->query, &call->answer);
         if (status != STATUS_OK) {
             ledger_thread_fail(thread, status, "query failed");

@@ -101,7 +101,7 @@ void ledger_write_take(struct ledger_thread *thread, struct job *job, struct lis
 bool ledger_job_is_crowded(const struct job *job);
 /* The cost of the writes that the ledger may have, which no other client can overtake. */
 uint64_t ledger_writes_ordered_cost(const struct ledger_thread *thread);
-/* Gives held writes to the ledger until its backlog has this cost. */
+/* Gives held writes to the ledger until its backlog has this cost, and all that a turn needs. */
 void ledger_writes_feed(struct ledger_thread *thread, uint64_t cost, struct list *answered);
 
 /* Takes a barrier that a quorum has confirmed in this epoch. False: it must be logged. */

@@ -262,8 +262,8 @@ static bool verify_once(struct ledger_thread *thread, struct list *answered)
     if (status != STATUS_OK) {
         ledger_thread_fail(thread, status, "validation failed");
     }
-    if (entry == NULL) {
-        return !list_empty(&thread->held) && ledger_backlog(ledger).commands == 0;
+    if (entry == NULL) { /* refused requests may have filled it, and others may wait */
+        return !list_empty(answered);
     }
     pipeline_start(&thread->pipeline, now_ns);
     thread->made_ns[thread->entries_made++ % ENTRIES_IN_FLIGHT_MAX] = now_ns;

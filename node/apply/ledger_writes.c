@@ -7,7 +7,7 @@
 #include "ledger/model/level.h"
 
 /* A write waits for every entry before its own, so entries stay small while a client gives way. */
-enum { FAIR_CONTENDED_COST = 2 * FAIR_ROUND_COST, FAIR_CONTENDED_MS = 250 };
+enum { FAIR_CONTENDED_COST = FAIR_SMALL_COST, FAIR_CONTENDED_MS = 250 };
 /* A larger request cannot be divided. It then runs alone, or after so many entries of others. */
 enum { FAIR_LARGE_WAIT_ENTRIES = 8 };
 
@@ -32,6 +32,7 @@ static void write_submit(struct ledger_thread *thread, struct job *job, struct l
     atomic_fetch_sub(ledger_queued_with(thread, job), job->cost);
     job->request.bytes.data = (const char *)job->bytes.data;
     job->request.bytes.size = job->bytes.size;
+    job->request.client = job->claim.share.slot;
     job->request.first_level = LEVEL_NEWEST - atomic_load(&job->admission->levels_behind);
     ledger_submit(thread->options.ledger, &job->request, answered);
 }
@@ -101,15 +102,37 @@ void ledger_write_take(struct ledger_thread *thread, struct job *job, struct lis
     fair_queue_push(&thread->writes, &job->queued.node, job->claim.share.slot, job->claim.weight);
 }
 
+static void held_submit(struct ledger_thread *thread, struct job *job, struct list *answered)
+{
+    list_remove(&job->queued.node);
+    list_remove(&job->node);
+    write_submit(thread, job, answered);
+}
+
+/* Large writes go too, or the small ones of costly clients could keep the ledger full for ever. */
+static void turn_feed(struct ledger_thread *thread, struct list *answered)
+{
+    const struct ledger_request *first = ledger_backlog(thread->options.ledger).gives_way;
+    for (struct list *node = thread->held.next; first != NULL && node != &thread->held;) {
+        struct job *job = CONTAINER_OF(node, struct job, node);
+        node = node->next;
+        if (job->claim.share.slot != first->client) {
+            held_submit(thread, job, answered);
+        }
+    }
+}
+
 void ledger_writes_feed(struct ledger_thread *thread, uint64_t cost, struct list *answered)
 {
+    ledger_budgets_tick(thread->options.ledger, thread->now_ns);
     while (!list_empty(&thread->held) && ledger_backlog(thread->options.ledger).cost < cost) {
         struct job *job = job_next(thread);
         if (job == NULL) {
-            return;
+            break;
         }
-        list_remove(&job->queued.node);
-        list_remove(&job->node);
-        write_submit(thread, job, answered);
+        held_submit(thread, job, answered);
+    }
+    if (!list_empty(&thread->held)) {
+        turn_feed(thread, answered);
     }
 }

@@ -258,6 +258,23 @@ void forward_send(struct node *node, struct job *job, uint32_t id)
 
 /* ---- answers from the leader --------------------------------------------------------------- */
 
+/* The ledger may reject such a batch for its own work, which must not slow other clients down. */
+static bool may_be_costly(const struct job *job)
+{
+    struct reader reader = reader_of(job->bytes.data, job->bytes.size);
+    enum request_mode mode = REQUEST_SINGLE;
+    uint32_t count = 0;
+    struct command command;
+    bool follows = false;
+    if (request_read_head(&reader, &mode, &count) != STATUS_OK || !mode_is_atomic(mode)) {
+        return false;
+    }
+    for (; count > 0 && !follows && command_read(&reader, &command, NULL) == STATUS_OK; count--) {
+        follows = command.kind == COMMAND_PAYMENT && payment_follows(&command.payment);
+    }
+    return follows;
+}
+
 void forward_on_answer(struct node *node, uint32_t peer, const struct link_item *item)
 {
     struct job *job = slot_job(node, peer, item->ticket);
@@ -265,7 +282,7 @@ void forward_on_answer(struct node *node, uint32_t peer, const struct link_item 
         return; /* its deadline passed before */
     }
     slot_free(node, slot_of_ticket(item->ticket));
-    if (item->code == CODE_OVERLOADED) {
+    if (item->code == CODE_OVERLOADED && !may_be_costly(job)) {
         admission_window_cut(&node->admission, job->cost, clock_monotonic_ns(node->clock));
     }
     struct ledger_request *request = &job->request;

@@ -4,6 +4,7 @@
  */
 #include "tests/support/model_world.h"
 
+#include "ledger/engine/internal.h"
 #include "ledger/model/commands.h"
 #include "ledger/storage/store_sizes.h"
 #include "tests/support/check.h"
@@ -26,6 +27,7 @@ void model_submit(struct model_world *world, enum request_mode mode,
     trial->commands = calloc(count + 1, sizeof(*trial->commands));
     trial->expected = calloc(count + 1, sizeof(*trial->expected));
     trial->known = calloc(count + 1, sizeof(*trial->known));
+    trial->put_off = calloc(count + 1, sizeof(*trial->put_off));
     for (uint32_t i = 0; i < count; i++) {
         trial->commands[i] = commands[i];
         if (mode == REQUEST_ATOMIC) { /* it comes over one connection */
@@ -35,6 +37,7 @@ void model_submit(struct model_world *world, enum request_mode mode,
         model_real_command(&world->model, &trial->commands[i], &real[i]);
     }
     trial->call = call_make(mode, real, count);
+    trial->call->request.client = count == 0 ? 0 : (uint8_t)commands[0].sender;
     free(real);
     world->calls[world->calls_count] = trial;
     world->calls_count++;
@@ -101,6 +104,7 @@ static void trial_free(struct model_trial *trial)
     free(trial->commands);
     free(trial->expected);
     free(trial->known);
+    free(trial->put_off);
     free(trial);
 }
 
@@ -129,6 +133,7 @@ static bool verify(struct model_world *world)
     if (world->flights_count == ENTRIES_IN_FLIGHT_MAX) {
         return false;
     }
+    const bool after_excess = world->leader.ledger->turn_is_due;
     struct ledger_entry *entry = driver_verify(&world->leader);
     if (entry == NULL) {
         return false;
@@ -140,30 +145,7 @@ static bool verify(struct model_world *world)
     flight->data = malloc(flight->size);
     assert_non_null(flight->data);
     memcpy(flight->data, entry->bytes.data, flight->size);
-    for (uint32_t i = 0; i < world->calls_count; i++) {
-        struct model_trial *trial = world->calls[i];
-        const bool barrier = trial->mode == REQUEST_BARRIER;
-        const uint32_t next = barrier ? 1 : trial->call->request.next;
-        const uint32_t wanted = barrier ? 1 : trial->count;
-        if (trial->placed == wanted || next == trial->placed) {
-            continue;
-        }
-        assert_true(flight->parts_count < FLIGHT_PARTS_MAX);
-        flight->parts[flight->parts_count] =
-            (struct model_part){.trial = trial, .from = trial->placed, .to = next};
-        flight->parts_count++;
-        trial->placed = next;
-        if (!entry->proposed && !barrier) {
-            for (uint32_t k = flight->parts[flight->parts_count - 1].from; k < next; k++) {
-                trial->known[k] = FATE_LOST;
-            }
-        }
-        if (entry->proposed && !barrier) {
-            for (uint32_t k = flight->parts[flight->parts_count - 1].from; k < next; k++) {
-                trial->known[k] = FATE_UNKNOWN;
-            }
-        }
-    }
+    model_parts_note(world, flight, after_excess);
     world->flights[world->flights_count] = flight;
     world->flights_count++;
     return true;
@@ -290,9 +272,7 @@ static void model_apply(struct model_world *world, const struct model_flight *fl
             trial->known[0] = FATE_APPLIED;
             continue;
         }
-        model_run(&world->model, &trial->commands[part->from], part->to - part->from,
-                  trial->mode == REQUEST_ATOMIC, header.term, header.time_ns,
-                  &trial->expected[part->from]);
+        model_part_run(world, part, &header, &trial->expected[part->from]);
         for (uint32_t k = part->from; k < part->to; k++) {
             trial->known[k] = FATE_APPLIED;
         }
@@ -328,7 +308,7 @@ static void apply(struct model_world *world, bool own)
         model_apply(world, flight);
         model_compare_simulation(world, flight, simulation);
     }
-    struct applied applied = driver_apply(&world->leader, flight->data, flight->size);
+    struct applied applied = model_apply_measured(world, flight);
     assert_true(applied.own == own);
     check_applied(flight, &applied);
     applied = driver_apply(&world->follower, flight->data, flight->size);
@@ -378,7 +358,6 @@ static void end_epoch(struct model_world *world)
         }
     }
     /* The trials are gone with their answers: the model runs late entries from a copy of them. */
-    struct model_command *commands = NULL;
     driver_resign(&world->leader);
     for (uint32_t i = 0; i < world->calls_count; i++) {
         assert_true(world->calls[i]->call->answered);
@@ -395,9 +374,7 @@ static void end_epoch(struct model_world *world)
             if (part->trial->mode == REQUEST_BARRIER) {
                 continue;
             }
-            commands = &part->trial->commands[part->from];
-            model_run(&world->model, commands, part->to - part->from,
-                      part->trial->mode == REQUEST_ATOMIC, header.term, header.time_ns, ignored);
+            model_part_run(world, part, &header, ignored);
             for (uint32_t k = 0; k < part->to - part->from; k++) {
                 model_outcome_free(&ignored[k]);
             }
@@ -480,6 +457,7 @@ void model_settle(struct model_world *world)
     while (verify(world) || world->flights_count > 0) {
         apply(world, true);
     }
+    collect_answers(world);
 }
 
 void model_engine_open(struct model_world *world, uint64_t ids_max)

@@ -29,7 +29,7 @@ struct call *model_simulate(struct model_world *world, const struct model_flight
     }
     const struct model_trial *trial = part->trial;
     uint32_t count = 0;
-    while (count < trial->count && count < part->to &&
+    while (count < trial->count && count < part->to && !trial->put_off[count] &&
            trial->commands[count].kind == COMMAND_PAYMENT) {
         model_real_command(&world->model, &trial->commands[count], &real[count]);
         seen_then[count] = model_seen_by(&world->model, trial->commands[count].sender);
@@ -117,7 +117,8 @@ void model_compare_simulation(struct model_world *world, const struct model_flig
     }
     const struct model_trial *trial = flight->parts[0].trial;
     struct reader reader = reader_of(call->request.outcomes.data, call->request.outcomes.size);
-    assert_true(call->request.code == CODE_OK || call->request.code == CODE_BATCH_TOO_LARGE);
+    assert_true(call->request.code == CODE_OK || call->request.code == CODE_BATCH_TOO_LARGE ||
+                (call->request.code == CODE_OVERLOADED && world->reads_count != NULL));
     bool withheld = trial->mode == REQUEST_ATOMIC && has_forbidden(reader);
     for (uint32_t i = 0; reader_left(&reader) > 0 && !withheld; i++) {
         withheld =

@@ -16,6 +16,7 @@ struct model_trial {
     struct model_command *commands;
     struct model_outcome *expected;
     uint8_t *known; /* enum model_fate of each command */
+    bool *put_off;  /* of each command: the leader has refused it for its work */
     enum request_mode mode;
     uint32_t count;
     uint32_t placed; /* commands that are in entries */
@@ -32,6 +33,7 @@ struct model_part {
 struct model_flight {
     uint8_t *data;
     size_t size;
+    uint64_t rows_charged;
     uint32_t parts_count;
     struct model_part parts[FLIGHT_PARTS_MAX];
 };
@@ -60,7 +62,10 @@ struct model_world {
     uint32_t cards_percent; /* of the commands at level 5 come from model_random_cards.c */
     uint64_t operations;    /* payments that were asked for */
     uint64_t compared, simulated, lost, unknown, restarts;
-    uint64_t ended; /* holds, by themselves */
+    uint64_t ended;                             /* holds, by themselves */
+    uint64_t overtaken, put_off, refused_whole; /* requests, items and atomic batches */
+    /* If set, it counts reads of LMDB, and no entry may read far more than it was charged. */
+    uint64_t (*reads_count)(void);
     uint64_t by_code[CODE_VALUE_MAX + 1];
     uint64_t done[COMMAND_KINDS]; /* by kind: what was executed */
 };
@@ -130,6 +135,18 @@ void model_burst(struct model_world *world);
 void model_new_epoch(struct model_world *world);
 /* Applies all that waits. */
 void model_settle(struct model_world *world);
+
+/* ---- model_work.c -------------------------------------------------------------------------- */
+
+/* Notes the requests of the leader's newest entry in their order, and checks that order. */
+void model_parts_note(struct model_world *world, struct model_flight *flight, bool after_excess);
+/* Runs one of them on the model, and checks each refusal for work. */
+void model_part_run(struct model_world *world, const struct model_part *part,
+                    const struct entry_header *header, struct model_outcome *outcomes);
+/* Whether an atomic batch was refused whole for its work. */
+bool model_is_refused_whole(const struct model_trial *trial);
+/* Applies an entry on the leader, and compares what that reads with what was charged. */
+struct applied model_apply_measured(struct model_world *world, const struct model_flight *flight);
 
 /* ---- model_compare.c ----------------------------------------------------------------------- */
 

@@ -118,6 +118,34 @@ static void large_batches_run_alone_beside_a_minor_client(void **state)
     finish(rig);
 }
 
+/* The ledger charges each approval of a payment that is not pending like a wide replay. */
+static void a_held_write_gets_its_turn_inside_a_costly_batch(void **state)
+{
+    struct node_rig *rig = *state;
+    const struct command approval = {.kind = COMMAND_PAYMENT,
+                                     .payment = {.id = {{1}}, .step = STEP_APPROVE}};
+    calls_count = 0;
+    node_rig_lead(rig);
+    while (calls_count < 2) {
+        struct call *call = calls[calls_count++] = node_rig_batch(rig, 1);
+        buffer_clear(&call->request);
+        request_write_head(&call->request, REQUEST_INDEPENDENT, BATCH_ITEMS_MAX);
+        for (uint32_t i = 0; i < BATCH_ITEMS_MAX; i++) {
+            command_write(&call->request, &approval);
+        }
+        call->share.slot = FLOODER;
+        check_ok(node_submit(&rig->node, call));
+        node_rig_step(rig);
+    }
+    const struct call *other = offer(rig, (struct client_share){.slot = OTHER}, 1);
+    for (uint64_t index = 1; other->code != CODE_OK; index++) {
+        assert_true(index <= ENTRIES_WINDOW + 1);
+        gathered_entry_apply(rig, index);
+    }
+    assert_false(list_empty(&rig->node.ledger_thread->held));
+    finish(rig);
+}
+
 static void the_reserve_is_bounded_and_keeps_room_for_an_administrator(void **state)
 {
     struct node_rig *rig = *state;
@@ -209,6 +237,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(another_client_is_admitted_and_overtakes, node_rig_set_up,
                                         node_rig_tear_down),
         cmocka_unit_test_setup_teardown(large_batches_run_alone_beside_a_minor_client,
+                                        node_rig_set_up, node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(a_held_write_gets_its_turn_inside_a_costly_batch,
                                         node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(the_reserve_is_bounded_and_keeps_room_for_an_administrator,
                                         node_rig_set_up, node_rig_tear_down),

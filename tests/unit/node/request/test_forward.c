@@ -498,6 +498,29 @@ static int set_up(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, node_rig_tear_down)
 
+static void only_a_refusal_that_is_not_for_work_shrinks_the_window(void **state)
+{
+    struct node_rig *rig = *state;
+    const uint32_t whole = atomic_load(&rig->node.admission.window_parts);
+    const struct command release = {
+        .kind = COMMAND_PAYMENT, .payment = {.id = {{1}}, .original = {{2}}, .kind = KIND_RELEASE}};
+    for (uint32_t i = 0; i < 2; i++) {
+        struct link_item item;
+        struct call *call = node_rig_execute(rig, "EUR");
+        buffer_clear(&call->request);
+        request_write_head(&call->request, i == 0 ? REQUEST_ATOMIC : REQUEST_INDEPENDENT, 1);
+        command_write(&call->request, &release);
+        check_ok(node_submit(&rig->node, call));
+        node_inbox(&rig->node);
+        assert_true(node_rig_sent(rig, 2, &item));
+        item =
+            (struct link_item){.kind = LINK_ANSWER, .ticket = item.ticket, .code = CODE_OVERLOADED};
+        forward_on_answer(&rig->node, 2, &item);
+        expect_code(rig, call, CODE_OVERLOADED);
+        assert_int_equal(atomic_load(&rig->node.admission.window_parts) == whole, i == 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -519,6 +542,7 @@ int main(void)
         TEST(what_no_client_can_ask_is_not_executed_for_others),
         TEST(a_leader_with_a_backlog_takes_no_more_of_others),
         TEST(a_leader_that_refuses_is_asked_for_less),
+        TEST(only_a_refusal_that_is_not_for_work_shrinks_the_window),
         TEST(a_leader_refuses_what_it_has_no_room_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

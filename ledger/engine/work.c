@@ -1,0 +1,30 @@
+/*
+ * The cost of a command is its number of legs, but a small command can read thousands of rows: the
+ * records of a long hold, 64 rules, or the legs of the payment that it replays. The leader counts
+ * the rows while it decides, and adds the excess to the cost of the entry.
+ */
+#include "ledger/engine/internal.h"
+
+#include "base/mutant.h"
+
+uint32_t work_usual_rows(const struct command *command)
+{
+    const bool has_original =
+        command->kind == COMMAND_PAYMENT &&
+        (payment_follows(&command->payment) || payment_shares_id(&command->payment));
+    return WORK_COMMAND_ROWS + WORK_LEG_ROWS * command_cost(command) +
+           (has_original ? WORK_ORIGINAL_ROWS : 0);
+}
+
+void work_charge(struct pending *pending, const struct ledger_request *request, uint64_t rows,
+                 uint64_t usual_rows)
+{
+    /* A simulation or a check is decided in one piece. */
+    if (rows <= usual_rows || (request != NULL && (request->simulated || request->checked)) ||
+        MUTANT("excess-uncharged")) {
+        return;
+    }
+    const uint32_t excess = (uint32_t)((rows - usual_rows) / WORK_ROWS_PER_COST);
+    pending->excess += excess;
+    pending->cost += excess;
+}
