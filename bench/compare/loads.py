@@ -11,6 +11,7 @@ from .workload import Workload
 LEADER = ("--to", "leader")
 FOLLOWERS = ("--to", "followers")
 READS = ("--mix", "0:1")
+STALE = (*READS, "--stale")
 MIXED = ("--mix", "1:9")
 MILLION = 1_000_000
 
@@ -94,6 +95,9 @@ BESIDE_POSTGRES = (
     Load("order-8", "8 clients, single orders", "all",
          dataclasses.replace(ORDERS, clients=8, payments=1, more=())),
     *READ_LOADS,
+    Load("stale", "1 client reads stale balances", "reads", pool(1, LEADER + STALE)),
+    Load("stale-8", "8 clients read stale balances", "reads", pool(8, STALE)),
+    Load("stale-64", "64 clients read stale balances", "reads", pool(64, STALE)),
 )
 
 BESIDE_TIGERBEETLE = (
