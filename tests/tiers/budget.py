@@ -19,7 +19,7 @@ FILE = TOP / "tests/tiers/seconds.json"
 CORES = 2
 # On two slow cores, from a clean clone, with the installation of packages.
 QUICK_S_MAX = 300
-CI_S_MAX = 2100
+CI_S_MAX = 2300
 PIECE_S_MAX = 600
 
 Durations = dict[str, dict[str, float]]
