@@ -69,6 +69,7 @@ async def install_each_way(t, prepare, pay):
         "SHOP": t.shop, "PAYLEDGER_NODES": t.ledger.urls("http")[0],
         "npm_config_prefer_offline": "true", "npm_config_audit": "false",
         "npm_config_update_notifier": "false",
+        "npm_config_allow_git": "none",  # the default of npm 12
         # Debian's hatchling and aiohttp, not PyPI's. For pip, "0" turns isolation off.
         "PIP_NO_INDEX": "1", "PIP_NO_BUILD_ISOLATION": "0", "PIP_NO_CACHE_DIR": "1"}
     for number, recipe in enumerate(recipes):
