@@ -52,12 +52,12 @@ static void key_change(struct operation *operation)
     write_format(&operation->request, "\"fingerprint\":\"%064x\"}", keys.asked);
 }
 
-void agents_hire(struct operation *operation, struct dice *dice)
+static void hire(struct operation *operation, struct dice *dice, bool as_wallet)
 {
     static const char *const names[] = {"close", "freeze", "unfreeze",  "force",
                                         "tier",  "period", "force_pay", "expire"};
     hired = true;
-    is_wallet = world.seed % 3 == 0;
+    is_wallet = as_wallet;
     operation->method = "user.create";
     write_format(&operation->request,
                  "{\"id\":\"%s\",\"role\":\"%s\",\"accounts\":[\"*\"],\"fingerprint\":\"%064d\"",
@@ -71,6 +71,16 @@ void agents_hire(struct operation *operation, struct dice *dice)
         }
     }
     write_format(&operation->request, "%s}", may == 0 ? "" : "]");
+}
+
+void agents_hire(struct operation *operation, struct dice *dice)
+{
+    hire(operation, dice, world.seed % 3 == 0);
+}
+
+void agents_hire_wallet(struct operation *operation, struct dice *dice)
+{
+    hire(operation, dice, true);
 }
 
 /* The first is a mandate on everything; the others bind it, or name the debit-normal account. */
@@ -123,6 +133,22 @@ static void grant_write(struct buffer *out, const struct model_grant *grant)
         time_format(grant->until_ns, until);
         write_format(out, ",\"until\":\"%s\"", until);
     }
+}
+
+void agents_limit_all(struct operation *operation, uint64_t max)
+{
+    const int id = made++;
+    grants[id] = (struct model_grant){.id = id,
+                                      .holder = MODEL_NONE,
+                                      .debit = MODEL_NONE,
+                                      .credit = MODEL_NONE,
+                                      .max = max,
+                                      .per = PERIOD_TOTAL,
+                                      .restores = true};
+    operation->method = "rule.create";
+    write_format(&operation->request, "{\"id\":\"%s\"", model_rule_name(id));
+    grant_write(&operation->request, &grants[id]);
+    write_format(&operation->request, "}");
 }
 
 static void limit_change(struct operation *operation, struct dice *dice)

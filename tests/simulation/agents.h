@@ -20,7 +20,10 @@ bool agents_key_ended(const struct sender *sender);
 
 /* Each fills in method and request. */
 void agents_hire(struct operation *operation, struct dice *dice);
+void agents_hire_wallet(struct operation *operation, struct dice *dice);
 void agents_change(struct operation *operation, struct dice *dice);
+/* A restoring rule on the total of each account. */
+void agents_limit_all(struct operation *operation, uint64_t max);
 
 /* A command of the log as it was asked for here; fails the run where it was not. */
 struct model_command agents_command(const struct command *logged);

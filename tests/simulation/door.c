@@ -9,6 +9,7 @@
 #include "tests/simulation/approvals.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/faults.h"
+#include "tests/simulation/long_holds.h"
 #include "tests/simulation/oracle.h"
 
 #include <stdio.h>
@@ -39,7 +40,9 @@ static void reply_arrives(void *data)
     struct written *reply = data;
     /* What a node wrote just before its end may arrive or not. */
     if (reply->process->life == reply->life || dice_chance(&world.dice, 50)) {
-        (approvals_begun() ? approvals_receive : clients_receive)(reply->text);
+        (approvals_begun()    ? approvals_receive
+         : long_holds_begun() ? long_holds_receive
+                              : clients_receive)(reply->text);
     }
     free(reply);
 }
@@ -200,6 +203,8 @@ static void request_run(void *data)
     session->login.who =
         (struct login){.sender = request->sender, .role = request->role, .until_ns = INT64_MAX};
     session->order.newest = NULL; /* the clients share the session, but not their order */
+    /* Only turns need the senders to be different clients. */
+    session->party->slot = long_holds_begun() ? share_slot_of_user(request->sender.user) : 0;
     exchange_begin(session, text_of(request->text));
 }
 

@@ -216,7 +216,7 @@ static const char *const HELP =
     "  --nodes 3|5      else the seed chooses\n"
     "  --steps N        no more faults after so many steps\n"
     "  --scenario NAME  a fixed story: figure8, old-leader-tail, gone-and-fetching,\n"
-    "                   one-wrong-clock, old-copy, old-machine,\n"
+    "                   one-wrong-clock, long-holds, old-copy, old-machine,\n"
     "                   old-and-away, new-disk, approvals, round-trips,\n"
     "                   deep-pipeline, dead-leader, false-alarms, torn-tail,\n"
     "                   lost-promotion, cut-off-holder, unheard-leader, unsent-promotion,\n"

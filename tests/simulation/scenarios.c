@@ -8,6 +8,7 @@
 #include "tests/simulation/failovers.h"
 #include "tests/simulation/forks.h"
 #include "tests/simulation/joins.h"
+#include "tests/simulation/long_holds.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/process.h"
 #include "tests/simulation/resizes.h"
@@ -382,6 +383,7 @@ static const struct scenario {
                  {"gone-and-fetching", 3, gone_and_fetching},
                  {"one-wrong-clock", 3, one_wrong_clock},
                  {"approvals", 3, approvals},
+                 {"long-holds", 3, long_holds_run},
                  {"old-copy", 3, old_copy},
                  {"old-machine", 3, old_machine},
                  {"old-and-away", 3, old_and_away},
