@@ -19,6 +19,7 @@ from payledger.types import Payment, PaymentEvent
 
 ACCOUNT_OR_PATTERN = re.compile(r"[\w:.-]{1,64}|([\w:.-]{0,62}[:._-])?\*", re.ASCII)
 ACCOUNT_HEADER = re.compile(r"account([ _]id)?", re.IGNORECASE)
+NO_TITLE = re.compile(r"\d|.*[:*]")  # such a cell shows that its line is data, not a header
 
 
 class BadList(Exception):
@@ -60,7 +61,8 @@ def read_blocked(path: Path) -> list[str]:
                                   skipinitialspace=True, strict=True))
             cells = [cell.strip() for cell in row]
             named = [bool(ACCOUNT_HEADER.fullmatch(cell)) for cell in cells]
-            if not blocked and not header and sum(named) == 1:
+            is_header = sum(named) == 1 and not any(map(NO_TITLE.match, cells))
+            if not blocked and not header and is_header:
                 header = named
                 if len(cells) == 1:  # a header of one column could also be an id
                     blocked.append(cells[0])

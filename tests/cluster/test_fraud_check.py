@@ -28,6 +28,7 @@ NOT_UNDERSTOOD = [
     (b"mule*\n", 1), (b"*:1\n", 1), (b"'mule:1'\n", 1), (b"shop\n1.23457E+15\n", 2),
     (b"account\nshop,mule:1\n", 2), (b"name,account,note\nDoe,Jo,mule:1,\n", 2),
     (b"name,account\nmule:1,\n", 2), (b'account,note\nshop,"5\nmule:1,6"\n', 2),
+    (b"mule:1,account\nmule:2,card\n", 1), (b"4711;Account\nmule:1;Account\n", 1),
     (PLAIN.encode("utf-16-le"), 1), (b"shop\n\xef\xbb\xbfmule:1\n", 2), (b"PK\x03\x04\xff", 1)]
 
 
