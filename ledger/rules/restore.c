@@ -6,6 +6,17 @@
 #include "ledger/model/rule.h"
 #include "ledger/rules/limit.h"
 
+#include <stddef.h>
+
+/* What the walk needs to know of a mandate or rule. */
+struct limit {
+    uint64_t seq;
+    enum period per;
+    bool is_mandate;
+    bool restores; /* and is live */
+};
+
+/* Each raise may name the same limits, so their rows are read, and their counters lowered, once. */
 struct restoring {
     struct view *view;
     struct decision *decision; /* of the payment that ends the hold or the wait */
@@ -13,6 +24,11 @@ struct restoring {
     uint32_t legs_count;
     uint32_t mandates_count; /* in decision->counted */
     u128 *lowered; /* of each leg: what later lowerings have freed of the raises still to visit */
+    uint32_t limits_count;
+    struct limit limits[COVERS_MAX];
+    /* For each place of decision->counted: the legs that get something back, and how much. */
+    uint64_t legs[COVERS_MAX];
+    u128 (*amounts)[LEGS_MAX];
 };
 
 static bool is_nothing(const u128 amounts[LEGS_MAX], uint32_t count)
@@ -24,23 +40,58 @@ static bool is_nothing(const u128 amounts[LEGS_MAX], uint32_t count)
     return any == 0;
 }
 
-/* Adds the legs to decision->counted. False: it has as many mandates as one payment may change. */
-static bool cover_add(struct restoring *restoring, const struct rule *rule, uint64_t legs)
+static bool limit_find(struct restoring *restoring, uint64_t seq, struct limit *limit)
 {
-    struct covers *counted = &restoring->decision->counted;
-    for (uint32_t i = 0; i < counted->count; i++) {
-        if (counted->list[i].seq == rule->seq) {
-            counted->list[i].legs |= legs;
+    for (uint32_t i = 0; i < restoring->limits_count; i++) {
+        if (restoring->limits[i].seq == seq) {
+            *limit = restoring->limits[i];
             return true;
         }
     }
-    if (counted->count == COVERS_MAX ||
-        (rule->holder != 0 && restoring->mandates_count == IN_FORCE_MAX)) {
+    struct rule rule;
+    if (!state_rule(restoring->view, seq, &rule)) {
         return false;
     }
-    restoring->mandates_count += rule->holder != 0 ? 1 : 0;
-    covers_add(counted, rule->seq, legs);
+    const bool restores = restoring->unapproved ? rule.restores_unapproved
+                                                : rule.restores || MUTANT("every-limit-restores");
+    *limit =
+        (struct limit){.seq = seq,
+                       .per = rule.per,
+                       .is_mandate = rule.holder != 0,
+                       .restores = restores && rule_is_live(&rule, restoring->decision->time_ns)};
+    if (restoring->limits_count < COVERS_MAX) {
+        restoring->limits[restoring->limits_count++] = *limit;
+    }
     return true;
+}
+
+/*
+ * Adds the legs to decision->counted, and notes their amounts. It does neither if that list has as
+ * many mandates as one payment may change.
+ */
+static void cover_add(struct restoring *restoring, const struct limit *limit,
+                      const struct payment *freed, uint64_t legs)
+{
+    struct covers *counted = &restoring->decision->counted;
+    uint32_t place = 0;
+    while (place < counted->count && counted->list[place].seq != limit->seq) {
+        place++;
+    }
+    if (place == counted->count) {
+        if (place == COVERS_MAX ||
+            (limit->is_mandate && restoring->mandates_count == IN_FORCE_MAX)) {
+            return;
+        }
+        restoring->mandates_count += limit->is_mandate ? 1 : 0;
+        covers_add(counted, limit->seq, legs);
+    }
+    counted->list[place].legs |= legs;
+    for (uint32_t i = 0; i < freed->legs_count; i++) {
+        const u128 before = restoring->legs[place] != 0 ? restoring->amounts[place][i] : 0;
+        restoring->amounts[place][i] =
+            before + ((legs & leg_bit(i)) != 0 ? freed->legs[i].amount : 0);
+    }
+    restoring->legs[place] |= legs;
 }
 
 static void counters_lower(struct restoring *restoring, const struct rule *rule,
@@ -62,25 +113,40 @@ static void counters_lower(struct restoring *restoring, const struct rule *rule,
     }
 }
 
-/* Returns the legs of `freed` to the mandates and rules that counted them in `then`. */
+/* Notes that the legs of `freed` return to the mandates and rules that counted them in `then`. */
 static void covers_restore(struct restoring *restoring, const struct decision *then,
                            const struct payment *freed)
 {
     const int64_t now_ns = restoring->decision->time_ns;
     const int64_t counted_ns = MUTANT("restores-into-later-period") ? now_ns : then->time_ns;
+    const uint64_t moving = legs_moving(freed);
     for (uint32_t i = 0; i < then->counted.count; i++) {
-        const uint64_t legs = then->counted.list[i].legs & legs_moving(freed);
+        const uint64_t legs = then->counted.list[i].legs & moving;
+        struct limit limit;
+        if (legs != 0 && limit_find(restoring, then->counted.list[i].seq, &limit) &&
+            limit.restores && now_ns < period_resets_ns(limit.per, counted_ns)) {
+            cover_add(restoring, &limit, freed, legs);
+        }
+    }
+}
+
+/* Lowers the counters by what was noted. All records of a hold have the accounts of `payment`. */
+static void restoring_finish(struct restoring *restoring, const struct payment *payment)
+{
+    const struct covers *counted = &restoring->decision->counted;
+    struct payment freed;
+    memcpy(&freed, payment,
+           offsetof(struct payment, legs) + payment->legs_count * sizeof(struct leg));
+    for (uint32_t place = 0; place < counted->count; place++) {
         struct rule rule;
-        if (legs == 0 || !state_rule(restoring->view, then->counted.list[i].seq, &rule)) {
+        if (restoring->legs[place] == 0 ||
+            !state_rule(restoring->view, counted->list[place].seq, &rule)) {
             continue;
         }
-        const bool restores = restoring->unapproved
-                                  ? rule.restores_unapproved
-                                  : rule.restores || MUTANT("every-limit-restores");
-        if (restores && rule_is_live(&rule, now_ns) &&
-            now_ns < period_resets_ns(rule.per, counted_ns) && cover_add(restoring, &rule, legs)) {
-            counters_lower(restoring, &rule, freed, legs);
+        for (uint32_t i = 0; i < freed.legs_count; i++) {
+            freed.legs[i].amount = restoring->amounts[place][i];
         }
+        counters_lower(restoring, &rule, &freed, restoring->legs[place]);
     }
 }
 
@@ -155,7 +221,7 @@ bool restore_is_long(struct view *view, const struct uuid *hold)
         return false;
     }
     state_followed(view, seq, 0, &followed);
-    seq = followed.raise_seq != 0 ? walk_start(&followed) : 0;
+    seq = followed.raise_seq != 0 && followed.status == PAYMENT_PLAIN ? walk_start(&followed) : 0;
     uint32_t changes = 0;
     for (uint32_t records = 1; seq != 0; records++) {
         struct decision then;
@@ -190,8 +256,12 @@ void restore_limits(struct view *view, const struct payment *payment, const u128
     }
     struct followed followed;
     u128 lowered[LEGS_MAX] = {0};
-    struct restoring restoring = {
-        .view = view, .decision = decision, .legs_count = payment->legs_count, .lowered = lowered};
+    u128 amounts[COVERS_MAX][LEGS_MAX]; /* not zeroed: it is large */
+    struct restoring restoring = {.view = view,
+                                  .decision = decision,
+                                  .legs_count = payment->legs_count,
+                                  .lowered = lowered,
+                                  .amounts = amounts};
     u128 of_raises[LEGS_MAX] = {0};
     u128 of_hold[LEGS_MAX] = {0};
     state_followed(view, hold_seq, payment->legs_count, &followed);
@@ -208,16 +278,20 @@ void restore_limits(struct view *view, const struct payment *payment, const u128
          i < RESTORE_RECORDS_MAX && seq != 0 && !is_nothing(of_raises, payment->legs_count); i++) {
         seq = record_restore(&restoring, seq, of_raises);
     }
+    restoring_finish(&restoring, payment);
 }
 
 void restore_unapproved(struct view *view, const struct payment *step, struct decision *decision)
 {
-    struct restoring restoring = {.view = view, .decision = decision, .unapproved = true};
+    u128 amounts[COVERS_MAX][LEGS_MAX];
+    struct restoring restoring = {
+        .view = view, .decision = decision, .unapproved = true, .amounts = amounts};
     struct decision then;
     struct text form;
     assert(payment_turned_down(decision->wait.status));
     decision->counted.count = 0; /* as in restore_limits */
     if (state_record(view, decision->wait.first_seq, &then, &form)) {
         covers_restore(&restoring, &then, step);
+        restoring_finish(&restoring, step);
     }
 }

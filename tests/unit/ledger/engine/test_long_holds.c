@@ -188,10 +188,8 @@ static void an_aborted_batch_of_captures_is_charged(void **state)
     }
 }
 
-/* Its work is many times the cap. */
-static void a_single_request_is_never_refused_for_good(void **state)
+static void restoring_rules_make(void)
 {
-    (void)state;
     static char names[IN_FORCE_MAX][8];
     for (uint32_t i = 1; i < IN_FORCE_MAX; i++) {
         (void)snprintf(names[i], sizeof(names[i]), "r%u", i);
@@ -199,12 +197,61 @@ static void a_single_request_is_never_refused_for_good(void **state)
         rule.rule_create.restores = true;
         EXPECT(NOBODY, rule, OK);
     }
-    const uint64_t costly = hold_make("bob", "alice", KIND_RAISE, RESTORE_RECORDS_MAX);
+}
+
+/* More rules have counted its raises than the walk remembers, so one release exceeds the cap. */
+static void a_single_request_is_never_refused_for_good(void **state)
+{
+    (void)state;
+    static char names[IN_FORCE_MAX][8];
+    const uint64_t costly = hold_make("bob", "alice", KIND_RAISE, 0);
+    EXPECT(NOBODY, pay("bank", "bob", RESTORE_RECORDS_MAX), OK);
+    for (uint32_t round = 0; round < 3; round++) {
+        for (uint32_t i = 1; i < IN_FORCE_MAX; i++) {
+            (void)snprintf(names[i], sizeof(names[i]), "r%u-%u", round, i);
+            EXPECT(NOBODY, make_rule(names[i], "bob", 9 * (u128)PLENTY, PERIOD_TOTAL), OK);
+        }
+        items_fill(round == 0 ? RESTORE_RECORDS_MAX - 3 : 1, KIND_RAISE, costly);
+        assert_int_equal(
+            batch_do(NOBODY, REQUEST_INDEPENDENT, round == 0 ? RESTORE_RECORDS_MAX - 3 : 1),
+            CODE_OK);
+        for (uint32_t i = 1; i < IN_FORCE_MAX; i++) {
+            EXPECT(NOBODY, make_rule_end(names[i]), OK);
+        }
+    }
     items[0] = change(KIND_RELEASE, costly, 0);
     assert_int_equal(simulation(ALICE, REQUEST_ATOMIC, 1), CODE_OK);
     assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, 1), CODE_OVERLOADED);
     driver.now_ns += 3 * SECOND_NS;
     assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, 1), CODE_OK);
+}
+
+/* Each release after the first finds the hold ended. */
+static void an_ended_hold_is_not_examined(void **state)
+{
+    (void)state;
+    enum { COUNT = 1000 };
+    const uint64_t refunded = refunded_hold(LONG_HOLD_RECORDS - 3);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        items[i] = change(KIND_RELEASE, refunded, 0);
+    }
+    const uint64_t rows = work_rows(driver.ledger);
+    assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, COUNT), CODE_BATCH_ABORTED);
+    assert_true(work_rows(driver.ledger) - rows < (uint64_t)COUNT * LONG_HOLD_RECORDS / 2);
+    overdraw();
+    EXPECT(NOBODY, change(KIND_RELEASE, hold, 0), OK);
+    EXPECT(ALICE, change(KIND_RELEASE, hold, 0), HOLD_ENDED);
+}
+
+/* Such a hold is not long, so nothing else limits this work. */
+static void a_release_reads_each_limit_once_for_all_raises(void **state)
+{
+    (void)state;
+    restoring_rules_make();
+    const uint64_t raised = hold_make("bob", "alice", KIND_RAISE, LONG_HOLD_CHANGES - 1);
+    const uint64_t rows = work_rows(driver.ledger);
+    EXPECT(ALICE, change(KIND_RELEASE, raised, 0), OK);
+    assert_true(work_rows(driver.ledger) - rows < (uint64_t)5 * IN_FORCE_MAX);
 }
 
 /* The driver fails at a check whose verdict differs. */
@@ -275,6 +322,8 @@ int main(void)
         TEST(atomic_batches_and_simulations_stop_at_a_fixed_cap),
         TEST(an_aborted_batch_of_captures_is_charged),
         TEST(a_single_request_is_never_refused_for_good),
+        TEST(an_ended_hold_is_not_examined),
+        TEST(a_release_reads_each_limit_once_for_all_raises),
         TEST(a_check_has_no_budget),
         TEST(a_simulation_stops_at_its_limit_of_legs),
         TEST(a_refusal_takes_nothing_of_the_budget_of_wide_operations),
