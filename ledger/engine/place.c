@@ -104,7 +104,9 @@ static enum place append_new(struct ledger *ledger, struct pending *pending,
     request->long_holds.put_off |= code != CODE_OK && !MUTANT("later-items-decided");
     if (code != CODE_OK || request->long_holds.put_off || !wide_take(ledger, wide_legs(command))) {
         item_refuse(item, command, CODE_OVERLOADED, FIELD_NONE, 0);
-        item->field = code != CODE_OK ? payment_kind_field(&command->payment) : FIELD_NONE;
+        item->field = code != CODE_OK               ? payment_kind_field(&command->payment)
+                      : request->long_holds.put_off ? FIELD_ID
+                                                    : FIELD_NONE;
         return PLACE_DONE;
     }
     const uint64_t rows_before = view->rows_read;
@@ -127,7 +129,8 @@ static enum place append_new(struct ledger *ledger, struct pending *pending,
 static enum place place_command(struct ledger *ledger, struct pending *pending,
                                 const struct execution *execution, struct ledger_request *request)
 {
-    if (pending->items_count == ENTRY_COMMANDS_MAX || pending->cost >= ENTRY_COMMANDS_MAX ||
+    if (pending->items_count == ENTRY_COMMANDS_MAX ||
+        pending->cost - pending->excess >= ENTRY_COMMANDS_MAX ||
         pending->excess >= pending->excess_max) {
         return PLACE_FULL;
     }

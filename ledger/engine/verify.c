@@ -267,8 +267,9 @@ static enum place waiting_place(struct ledger *ledger, struct pending *pending,
 }
 
 /*
- * Lets barriers and the small requests of other clients overtake the first request. Each client may
- * add FAIR_ROUND_COST of excess, and stops at its first request that stays. False: it failed.
+ * Lets barriers and the small requests of other clients overtake the first request. A client stops
+ * at its first request that stays, or after FAIR_ROUND_COST of excess. The excess of all together
+ * does not end the turn, or costly clients would keep it from the others. False: it failed.
  */
 static bool turn_fill(struct ledger *ledger, struct pending *pending,
                       const struct execution *execution, struct list *answered)
@@ -278,7 +279,9 @@ static bool turn_fill(struct ledger *ledger, struct pending *pending,
         FAIR_ROUND_COST;
     enum place place = PLACE_DONE;
     for (struct list *node = ledger->waiting.next->next;
-         node != &ledger->waiting && has_room(pending) && place != PLACE_FAILED;) {
+         node != &ledger->waiting && place != PLACE_FAILED &&
+         pending->items_count < ENTRY_COMMANDS_ENOUGH &&
+         pending->cost - pending->excess < ENTRY_COMMANDS_ENOUGH;) {
         struct ledger_request *request = CONTAINER_OF(node, struct ledger_request, node);
         uint32_t *own = &spent[request->client];
         node = node->next;

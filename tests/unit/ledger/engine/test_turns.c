@@ -105,7 +105,7 @@ static void batches_of_ordinary_cost_are_neither_cut_nor_overtaken(void **state)
         for (uint32_t replay = 0; replay < 2; replay++) {
             const struct call *call =
                 submit(1, round < ARRAY_COUNT(kinds) ? REQUEST_INDEPENDENT : REQUEST_ATOMIC, COUNT);
-            const struct ledger_entry *entry = driver_verify(&driver);
+            struct ledger_entry *entry = driver_verify(&driver);
             assert_int_equal(CONTAINER_OF(entry, struct pending, entry)->excess, 0);
             (void)driver_apply_entry(&driver, entry);
             assert_int_equal(call_code(call, COUNT - 1), CODE_OK);
@@ -141,6 +141,22 @@ static void a_second_costly_client_leaves_room_in_the_turn(void **state)
     assert_true(small->answered);
 }
 
+/* Neither an atomic batch that cannot be cut, nor the shares of many clients, end the turn. */
+static void a_turn_reaches_every_client(void **state)
+{
+    (void)state;
+    rules_make(IN_FORCE_MAX);
+    (void)payments(1, 2000);
+    for (uint16_t client = 2; client < 8; client++) {
+        items_fill(300, KIND_PLAIN, 0);
+        (void)submit(client, client < 4 ? REQUEST_ATOMIC : REQUEST_INDEPENDENT, 300);
+    }
+    const struct call *small = payments(8, 1);
+    (void)entry_run();
+    (void)entry_run();
+    assert_true(small->answered);
+}
+
 static void a_level_raise_keeps_its_place(void **state)
 {
     (void)state;
@@ -160,10 +176,18 @@ static void a_level_raise_keeps_its_place(void **state)
 static void costly_expiries_end_in_small_entries(void **state)
 {
     (void)state;
-    enum { HOLDS = 4 };
-    rules_make(16);
+    enum { HOLDS = 3 };
+    static char large[METADATA_BYTES_MAX + 1]; /* so that one expiry fills an entry */
+    (void)snprintf(large, sizeof(large), "{\"a\":\"%*s\"}", METADATA_BYTES_MAX - 8, "");
+    rules_make(1);
     for (uint32_t i = 0; i < HOLDS; i++) {
-        (void)hold_make("bob", "alice", KIND_RAISE, RESTORE_RECORDS_MAX);
+        items_fill(RESTORE_RECORDS_MAX, KIND_RAISE, hold_make("bob", "alice", KIND_RAISE, 0));
+        for (uint32_t k = 0; k < RESTORE_RECORDS_MAX; k++) {
+            items[k].payment.has_metadata = true;
+            items[k].payment.metadata = text_of(large);
+        }
+        EXPECT(NOBODY, pay("bank", "bob", RESTORE_RECORDS_MAX), OK);
+        assert_int_equal(batch_do(NOBODY, REQUEST_INDEPENDENT, RESTORE_RECORDS_MAX), CODE_OK);
     }
     driver.now_ns += 3600 * SECOND_NS + SECOND_NS;
     const struct call *small = payments(1, 1);
@@ -183,6 +207,7 @@ int main(void)
         TEST(batches_of_ordinary_cost_are_neither_cut_nor_overtaken),
         TEST(the_first_request_cannot_starve),
         TEST(a_second_costly_client_leaves_room_in_the_turn),
+        TEST(a_turn_reaches_every_client),
         TEST(a_level_raise_keeps_its_place),
         TEST(costly_expiries_end_in_small_entries),
     };
