@@ -418,7 +418,8 @@ static struct text refused_param(enum code code, const struct query *query)
     if (code == CODE_CURSOR_INVALID || code == CODE_CURSOR_FOREIGN) {
         return TEXT("cursor");
     }
-    if (code == CODE_READ_TIMEOUT || code == CODE_KEY_UNKNOWN || code == CODE_NOT_ALLOWED) {
+    if (code == CODE_READ_TIMEOUT || code == CODE_KEY_UNKNOWN || code == CODE_NOT_ALLOWED ||
+        code == CODE_OVERLOADED) {
         return TEXT("");
     }
     if (query->kind == QUERY_SUM || query->kind == QUERY_SIMULATE) {
@@ -485,6 +486,8 @@ bool read_write(const struct call *call, struct buffer *out, struct told *told)
             write_format(&message, "a balance by effective time is beyond the limit of 2^126");
             error.param = TEXT("effective_before");
             error.unrecorded = true;
+        } else if (head.code == CODE_OVERLOADED) {
+            write_format(&message, "the budget for work on long holds is used up; retry later");
         } else if (head.code == CODE_BATCH_TOO_LARGE) {
             write_format(&message, "a simulation can have at most 256 legs in all, and limited "
                                    "work on long holds. Send fewer items");

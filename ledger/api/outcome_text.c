@@ -406,7 +406,10 @@ void outcome_message(const struct outcome *outcome, struct buffer *out)
                outcome->field != FIELD_NONE && outcome->subject.size > 0) {
         leg_message(outcome, out);
     } else if (outcome->code == CODE_OVERLOADED && outcome->field != FIELD_NONE) {
-        write_format(out, "this user has used up its budget for work on long holds; retry later");
+        write_format(out,
+                     outcome->field == FIELD_ID
+                         ? "an earlier item of this batch was overloaded; retry both later"
+                         : "this user has used up its budget for work on long holds; retry later");
     } else if (outcome->status == PAYMENT_LAPSED) {
         write_format(out, "the payment was not approved in time");
     } else if (outcome->code == CODE_NOT_APPROVED && outcome->subject.size > 0) {

@@ -346,9 +346,12 @@ async def the_command_line_finishes_with_its_default_timeout(run):
     limit(cluster)
     items = wallet.freeing(run.rounds(over_budget(run), 2000))
     path = pathlib.Path(cluster.dir, "lowerings.jsonl")
-    path.write_text("".join(json.dumps(one) + "\n" for one in items))
-    done = await asyncio.to_thread(pay_tool, cluster, "batch", str(path), "--json", timeout_s=120,
-                                   env={"PAYLEDGER_KEY": key_of("careless")})
+    # A dry run in several parts is not certain, and says so with status 3.
+    for lines, more, status in ((items[:OVER_CAP], ("--dry-run",), 3), (items, (), 0)):
+        path.write_text("".join(json.dumps(one) + "\n" for one in lines))
+        done = await asyncio.to_thread(pay_tool, cluster, "batch", str(path), "--json", *more,
+                                       status=status, timeout_s=120,
+                                       env={"PAYLEDGER_KEY": key_of("careless")})
     assert [(one["id"], one["status"]) for one in json.loads(done.stdout)["payments"]] == \
         [(one["id"], "lowered" if "lower" in one else "posted") for one in items]
     await wallet.check(await run.client(cluster))
