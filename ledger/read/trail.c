@@ -35,7 +35,7 @@ static enum status ahead_fill(struct trail *trail, struct trail_account *own, ui
     if (status != STATUS_OK || visit.last >= account->entries_count) {
         return status;
     }
-    const uint64_t far = visit.last + TRAIL_AHEAD_MAX;
+    const uint64_t far = visit.last + (trail->looked < TRAIL_AHEAD_LOOKS ? TRAIL_AHEAD_MAX : 1);
     status =
         past_at_entry(txn, account, far < account->entries_count ? far : account->entries_count,
                       &visit, &trail->looked);
@@ -129,15 +129,14 @@ enum status trail_next(struct trail *trail, uint64_t from, uint64_t *seq)
         struct trail_account *own = &trail->accounts[i / TRAIL_SOURCES];
         const enum source source = (enum source)(i % TRAIL_SOURCES);
         if (!trail->begun || own->next[source] == from) {
-            status = trail->looked < TRAIL_LOOKS_MAX ? source_next(trail, own, source, from)
-                                                     : STATUS_LIMIT;
+            status = source_next(trail, own, source, from);
         }
         const uint64_t next = own->next[source];
         if (next != 0 && (nearest == 0 || is_beyond(trail, nearest, next))) {
             nearest = next;
         }
     }
-    *seq = status == STATUS_OK ? nearest : *seq;
+    *seq = nearest;
     trail->begun = true;
     return status;
 }

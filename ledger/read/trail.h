@@ -15,7 +15,8 @@
 enum {
     TRAIL_ACCOUNTS_MAX = EVENT_ACCOUNTS_MAX + 2 + USER_PATTERNS_MAX,
     TRAIL_AHEAD_MAX = 64,
-    TRAIL_LOOKS_MAX = 4 * LIST_RECORDS_MAX, /* enough to look ahead in all, unless they are wide */
+    TRAIL_AHEAD_LOOKS = 2 * LIST_RECORDS_MAX, /* after so many, it looks only one entry ahead */
+    TRAIL_LOOKS_MAX = 4 * LIST_RECORDS_MAX,   /* ends a page */
     TRAIL_SOURCES = 4
 };
 
@@ -52,8 +53,7 @@ enum status MUST_CHECK trail_add_types(struct trail *trail, const struct event_f
 enum status MUST_CHECK trail_accounts_suffice(struct store_txn *txn, const struct user *viewer,
                                               bool *suffice);
 /* The nearest seq beyond `from` in the trail's direction, or 0. After the first call, `from` is the
- * seq that the previous call gave. STATUS_LIMIT: it has read TRAIL_LOOKS_MAX, and is of no further
- * use. */
+ * seq that the previous call gave. */
 enum status MUST_CHECK trail_next(struct trail *trail, uint64_t from, uint64_t *seq);
 
 #endif

@@ -86,7 +86,7 @@ static void a_prefix_search_pauses_among_hidden_payments(void **state)
     assert_true(head.code == CODE_OK && head.count == 1 && head.cursor == 0);
 }
 
-static void a_trail_of_wide_payments_gives_up(void **state)
+static void a_trail_of_wide_payments_looks_less_far_ahead(void **state)
 {
     (void)state;
     struct trail trail;
@@ -95,12 +95,17 @@ static void a_trail_of_wide_payments_gives_up(void **state)
     check_ok(store_read_begin(driver.ledger->store, &txn));
     trail_init(&trail, txn, true);
     check_ok(trail_add(&trail, TEXT("bob:*")));
-    check_status(trail_next(&trail, 1, &seq), STATUS_LIMIT);
-    assert_true(store_records_read(txn) < TRAIL_LOOKS_MAX / 4);
+    check_ok(trail_next(&trail, driver_seq(&driver) - HIDDEN - 1, &seq));
+    assert_int_equal(seq, driver_seq(&driver) - HIDDEN);
+    uint32_t ahead = 0;
+    for (uint32_t i = 0; i < trail.count; i++) {
+        ahead += trail.accounts[i].ahead_count;
+    }
+    assert_in_range(ahead, TRAIL_AHEAD_MAX, TRAIL_AHEAD_LOOKS / 8);
     store_read_end(txn);
 }
 
-static void events_go_on_without_their_trail(void **state)
+static void events_of_wide_payments_skip_the_records_of_others(void **state)
 {
     (void)state;
     static struct event_filter filter;
@@ -112,14 +117,29 @@ static void events_go_on_without_their_trail(void **state)
                           .from = {.kind = POINT_SEQ, .seq = driver_seq(&driver) - HIDDEN - 1},
                           .filters = filters,
                           .filters_count = 1};
+    const struct command wide = items[0];
+    for (uint32_t round = 0; round < 3; round++) {
+        items_fill(BATCH_ITEMS_MAX, KIND_PLAIN, 0);
+        assert_int_equal(batch_do(NOBODY, REQUEST_INDEPENDENT, BATCH_ITEMS_MAX), CODE_OK);
+    }
+    for (uint32_t i = 0; i < PER_PAGE; i++) {
+        items[i] = wide;
+        items[i].payment.id = make_hold(next_id++, "bank", "bob", 1, 60).payment.id;
+        items[i].payment.has_reference = false;
+    }
+    assert_int_equal(batch_do(NOBODY, REQUEST_INDEPENDENT, PER_PAGE), CODE_OK);
+    check_ok(ledger_commit(driver.ledger));
     uint32_t found = 0;
+    uint32_t empty = 0;
     while (query.from.seq < driver_seq(&driver)) {
         (void)page(&query);
         assert_true(head.code == CODE_OK && head.cursor > query.from.seq);
         found += head.count;
+        empty += head.count == 0 ? 1 : 0;
         query.from.seq = head.cursor;
     }
-    assert_int_equal(found, HIDDEN);
+    assert_int_equal(found, HIDDEN + PER_PAGE);
+    assert_int_equal(empty, 0);
 }
 
 int main(void)
@@ -127,7 +147,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(hidden_holds_end_a_page),
         cmocka_unit_test(a_prefix_search_pauses_among_hidden_payments),
-        cmocka_unit_test(a_trail_of_wide_payments_gives_up),
-        cmocka_unit_test(events_go_on_without_their_trail)};
+        cmocka_unit_test(a_trail_of_wide_payments_looks_less_far_ahead),
+        cmocka_unit_test(events_of_wide_payments_skip_the_records_of_others)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
