@@ -97,8 +97,7 @@ static bool survey_limited(struct ledger *ledger, const struct execution *execut
     struct view *view = &ledger->trial.view;
     const uint64_t debtor = survey->refused ? 0 : long_hold_debtor(view, request, command);
     const bool is_long = debtor != 0 && long_hold_is_read(view, &command->payment);
-    /* An unexecuted raise would hide its hold's earlier records from the items after it. */
-    if (!survey->executes && (is_long || (debtor != 0 && command->payment.kind == KIND_RAISE))) {
+    if (!survey->executes && is_long) {
         survey->wants_effects = true;
         return true;
     }

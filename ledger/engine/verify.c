@@ -268,7 +268,7 @@ static enum place waiting_place(struct ledger *ledger, struct pending *pending,
 
 /*
  * Lets barriers and the small requests of other clients overtake the first request. A client stops
- * at its first request that stays, or after FAIR_ROUND_COST of excess. The excess of all together
+ * at its first request that stays, or after a cost of FAIR_ROUND_COST. The excess of all together
  * does not end the turn, or costly clients would keep it from the others. False: it failed.
  */
 static bool turn_fill(struct ledger *ledger, struct pending *pending,
@@ -288,10 +288,10 @@ static bool turn_fill(struct ledger *ledger, struct pending *pending,
         if (request->cost > FAIR_SMALL_COST || request->raises_level) {
             *own = MUTANT("turn-overtakes-own") ? *own : FAIR_ROUND_COST;
         } else if (*own < FAIR_ROUND_COST || request->mode == REQUEST_BARRIER) {
-            const uint32_t before = pending->excess;
-            pending->excess_max = before + FAIR_ROUND_COST - *own;
+            const uint32_t before = pending->cost;
+            pending->excess_max = pending->excess + FAIR_ROUND_COST - *own;
             place = waiting_place(ledger, pending, execution, request, answered);
-            *own += place == PLACE_FULL ? FAIR_ROUND_COST : pending->excess - before;
+            *own += place == PLACE_FULL ? FAIR_ROUND_COST : pending->cost - before;
         }
     }
     pending->excess_max = ENTRY_EXCESS_ENOUGH;

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "ledger/model/rule.h"
+#include "ledger/rules/apply_work.h"
 #include "ledger/rules/hold.h"
 #include "ledger/rules/original.h"
 #include "ledger/rules/rights.h"
@@ -72,6 +73,7 @@ void approval_begin(struct view *view, const struct command *command, const stru
         wait->ends_ns = ends_ns < wait->ends_ns ? ends_ns : wait->ends_ns;
         wait->rules[i] =
             (struct wait_rule){.seq = rule.seq, .barred = barred_find(view, &rule, &circle)};
+        view->rows_read += apply_work_of_approvers(payment, rule.approvers_count);
     }
 }
 

@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/level.h"
+#include "ledger/rules/apply_work.h"
 #include "ledger/rules/credit/expiry.h"
 #include "ledger/rules/credit/terms.h"
 #include "ledger/rules/rights.h"
@@ -261,6 +262,7 @@ void ledger_execute(struct view *view, const struct execution *execution, uint64
         buffer_clear(&view->record);
         return;
     }
+    view->rows_read += apply_work(command, decision->code);
     effect_do(view, command, decision, &plan);
     ledger_record(view, command, form, decision);
 }

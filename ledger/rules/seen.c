@@ -4,6 +4,7 @@
 #include "ledger/model/extras.h"
 #include "ledger/model/level.h"
 #include "ledger/model/state.h"
+#include "ledger/rules/apply_work.h"
 #include "ledger/rules/compare.h"
 
 bool currency_create_seen(struct view *view, const struct command *command, struct seen *seen)
@@ -45,7 +46,8 @@ bool payment_create_seen(struct view *view, const struct command *command, struc
     }
     /* The response is made when the entry is applied, but it counts towards the entry's size. */
     view->rows_read +=
-        (uint64_t)WORK_SHOWN_ROWS * (seen->command.payment.legs_count + recorded.rules_count);
+        (uint64_t)WORK_SHOWN_ROWS * (seen->command.payment.legs_count + recorded.rules_count) +
+        apply_work_of_refusal(recorded.code);
     if (recorded.erased) {
         seen->command.payment.metadata = TEXT("");
     }

@@ -157,6 +157,53 @@ static void a_turn_reaches_every_client(void **state)
     assert_true(small->answered);
 }
 
+static void a_flood_of_plain_batches_leaves_room_in_the_turn(void **state)
+{
+    (void)state;
+    some_rule_make();
+    items_fill(100, KIND_LOWER, lowered_hold("bob", "alice"));
+    (void)submit(1, REQUEST_INDEPENDENT, 100);
+    for (uint32_t i = 0; i < 20; i++) {
+        (void)payments(2, 1000);
+    }
+    const struct call *small = payments(3, 1);
+    (void)entry_run();
+    (void)entry_run();
+    assert_true(small->answered);
+}
+
+/* Submits so many items, and returns whether their first entry has closed before the last. */
+static bool is_cut(uint32_t count, enum code code)
+{
+    const struct call *call = submit(1, REQUEST_INDEPENDENT, count);
+    (void)entry_run();
+    const bool cut = !call->answered;
+    while (!call->answered) {
+        (void)entry_run();
+    }
+    assert_int_equal(call_code(call, count - 1), code);
+    return cut;
+}
+
+static void work_after_the_decision_is_charged(void **state)
+{
+    (void)state;
+    enum { COUNT = 1000 };
+    items_fill(COUNT, KIND_PLAIN, 0);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        items[i].payment.has_effective_at = true;
+        items[i].payment.effective_at_ns = driver.now_ns - SECOND_NS;
+    }
+    assert_true(is_cut(COUNT, CODE_OK));
+    items_fill(COUNT, KIND_PLAIN, 0);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        items[i].payment.has_reference = true;
+        items[i].payment.reference = TEXT("order 7");
+    }
+    assert_true(is_cut(COUNT, CODE_REFERENCE_CONFLICT));
+    assert_true(is_cut(COUNT, CODE_REFERENCE_CONFLICT)); /* as replays */
+}
+
 static void a_level_raise_keeps_its_place(void **state)
 {
     (void)state;
@@ -208,6 +255,8 @@ int main(void)
         TEST(the_first_request_cannot_starve),
         TEST(a_second_costly_client_leaves_room_in_the_turn),
         TEST(a_turn_reaches_every_client),
+        TEST(a_flood_of_plain_batches_leaves_room_in_the_turn),
+        TEST(work_after_the_decision_is_charged),
         TEST(a_level_raise_keeps_its_place),
         TEST(costly_expiries_end_in_small_entries),
     };
