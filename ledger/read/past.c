@@ -150,6 +150,7 @@ static enum status past_find(struct store_txn *txn, const struct account *accoun
                              const struct goal *goal, struct visit *visit, uint32_t *looked)
 {
     uint64_t seq = nearest_mark(account, goal);
+    uint64_t later_seq = 0; /* no jump passes the goal, so the last step is to a neighbour */
     while (seq != 0) {
         const enum status status =
             store_referred(visit_read(txn, account->number, seq, goal, visit));
@@ -158,11 +159,13 @@ static enum status past_find(struct store_txn *txn, const struct account *accoun
         }
         *looked += visit->cost;
         if (goal->number != 0 ? visit->first <= goal->number : seq <= goal->seq) {
+            visit->next_seq = later_seq;
             return STATUS_OK;
         }
+        later_seq = seq;
         seq = visit->far_seq;
     }
-    *visit = (struct visit){0};
+    *visit = (struct visit){.next_seq = later_seq};
     return STATUS_OK;
 }
 

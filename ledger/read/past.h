@@ -28,6 +28,7 @@ struct visit {
     i128 posted;           /* after them */
     u128 held;             /* likewise */
     uint64_t previous_seq; /* the payment before; 0: none */
+    uint64_t next_seq;     /* only from past_at_seq: the payment after; 0: none */
     uint32_t cost;         /* past_cost of the payment */
     uint64_t far_seq;      /* where the look-up jumps next; private */
 };

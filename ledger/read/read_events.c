@@ -493,9 +493,10 @@ static enum status event_look_beyond(struct run *run, struct trail *trail, uint6
     uint64_t seq = trail->forward ? from + 1 : from - 1;
     /* A page of busy accounts is full before their trail would have been set up. */
     const bool follows = trail->count > 0 && run->looked >= trail->count * TRAIL_START_RECORDS;
-    const enum status status = follows ? trail_next(trail, from, &seq) : STATUS_OK;
-    if (trail->looked >= TRAIL_LOOKS_MAX) {
-        run->looked += LIST_RECORDS_MAX; /* this record is the last of the page */
+    enum status status = follows ? trail_next(trail, from, &seq) : STATUS_OK;
+    if (status == STATUS_LIMIT) { /* the rest of the page reads every record */
+        trail->count = 0;
+        status = STATUS_OK;
     }
     const bool within = seq != 0 && (trail->forward ? seq < end : seq > end);
     return status == STATUS_OK ? event_look(run, within ? seq : end, last) : status;

@@ -16,6 +16,7 @@ void trail_init(struct trail *trail, struct store_txn *txn, bool forward)
     trail->begun = false;
     trail->count = 0;
     trail->looked = 0;
+    trail->found = 0;
     trail->scan_first = 0;
     trail->scan_last = 0;
 }
@@ -35,7 +36,7 @@ static enum status ahead_fill(struct trail *trail, struct trail_account *own, ui
     if (status != STATUS_OK || visit.last >= account->entries_count) {
         return status;
     }
-    const uint64_t far = visit.last + (trail->looked < TRAIL_AHEAD_LOOKS ? TRAIL_AHEAD_MAX : 1);
+    const uint64_t far = visit.last + TRAIL_AHEAD_MAX;
     status =
         past_at_entry(txn, account, far < account->entries_count ? far : account->entries_count,
                       &visit, &trail->looked);
@@ -53,12 +54,32 @@ static enum status ahead_fill(struct trail *trail, struct trail_account *own, ui
     return status;
 }
 
+/* Finds only the next payment. Accounts often share a wide one, so it tries the last one found. */
+static enum status next_find(struct trail *trail, const struct account *account, uint64_t from,
+                             uint64_t *seq)
+{
+    struct visit visit = {0};
+    enum status status = trail->found > from
+                             ? past_visit(trail->txn, account->number, trail->found, &visit)
+                             : STATUS_NOT_FOUND;
+    trail->looked += visit.cost;
+    if (status == STATUS_OK && visit.previous_seq <= from) {
+        *seq = trail->found;
+    } else if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
+        status = past_at_seq(trail->txn, account, from, &visit, &trail->looked);
+        *seq = trail->found = visit.next_seq;
+    }
+    return status;
+}
+
 static enum status history_next(struct trail *trail, struct trail_account *own, uint64_t from,
                                 uint64_t *seq)
 {
     struct visit visit = {0};
     enum status status = STATUS_OK;
-    if (trail->forward) {
+    if (trail->forward && own->ahead_count == 0 && trail->looked >= TRAIL_AHEAD_LOOKS) {
+        status = next_find(trail, &own->account, from, seq);
+    } else if (trail->forward) {
         status = own->ahead_count == 0 ? ahead_fill(trail, own, from) : STATUS_OK;
         *seq = own->ahead_count > 0 ? own->ahead[--own->ahead_count] : 0;
     } else if (trail->begun) {
@@ -129,14 +150,15 @@ enum status trail_next(struct trail *trail, uint64_t from, uint64_t *seq)
         struct trail_account *own = &trail->accounts[i / TRAIL_SOURCES];
         const enum source source = (enum source)(i % TRAIL_SOURCES);
         if (!trail->begun || own->next[source] == from) {
-            status = source_next(trail, own, source, from);
+            status = trail->looked < TRAIL_LOOKS_MAX ? source_next(trail, own, source, from)
+                                                     : STATUS_LIMIT;
         }
         const uint64_t next = own->next[source];
         if (next != 0 && (nearest == 0 || is_beyond(trail, nearest, next))) {
             nearest = next;
         }
     }
-    *seq = nearest;
+    *seq = status == STATUS_OK ? nearest : *seq;
     trail->begun = true;
     return status;
 }

@@ -16,7 +16,7 @@ enum {
     TRAIL_ACCOUNTS_MAX = EVENT_ACCOUNTS_MAX + 2 + USER_PATTERNS_MAX,
     TRAIL_AHEAD_MAX = 64,
     TRAIL_AHEAD_LOOKS = 2 * LIST_RECORDS_MAX, /* after so many, it looks only one entry ahead */
-    TRAIL_LOOKS_MAX = 4 * LIST_RECORDS_MAX,   /* ends a page */
+    TRAIL_LOOKS_MAX = 4 * LIST_RECORDS_MAX,   /* then it gives up */
     TRAIL_SOURCES = 4
 };
 
@@ -34,6 +34,7 @@ struct trail {
     bool begun;
     uint32_t count;
     uint32_t looked;                /* past_cost of the records that it has read */
+    uint64_t found;                 /* by the last search for a single entry */
     uint64_t scan_first, scan_last; /* the trail has every seq of this range; 0: there is none */
     struct trail_account accounts[TRAIL_ACCOUNTS_MAX];
 };
@@ -53,7 +54,8 @@ enum status MUST_CHECK trail_add_types(struct trail *trail, const struct event_f
 enum status MUST_CHECK trail_accounts_suffice(struct store_txn *txn, const struct user *viewer,
                                               bool *suffice);
 /* The nearest seq beyond `from` in the trail's direction, or 0. After the first call, `from` is the
- * seq that the previous call gave. */
+ * seq that the previous call gave. STATUS_LIMIT: it has read TRAIL_LOOKS_MAX, and is of no further
+ * use. */
 enum status MUST_CHECK trail_next(struct trail *trail, uint64_t from, uint64_t *seq);
 
 #endif

@@ -1,4 +1,5 @@
 /* The indexes by account give what a scan of all records gives, without reading the others. */
+#include "ledger/engine/internal.h"
 #include "ledger/read/trail.h"
 
 #include "base/check.h"
@@ -171,6 +172,32 @@ static void named_accounts_have_the_events_of_a_scan(void **state)
     }
 }
 
+static void a_short_look_ahead_finds_the_same_records(void **state)
+{
+    (void)state;
+    static struct trail trails[2];
+    struct store_txn *txn = NULL;
+    history_make();
+    check_ok(store_read_begin(driver.ledger->store, &txn));
+    for (uint32_t name = 0; name < NAMES; name++) {
+        for (uint32_t i = 0; i < 2; i++) {
+            trail_init(&trails[i], txn, true);
+            check_ok(trail_add(&trails[i], text_of(names[name])));
+            check_ok(trail_add(&trails[i], text_of(names[(name + 1) % NAMES])));
+        }
+        uint64_t from = 0;
+        do {
+            uint64_t seq = 0;
+            trails[0].looked = 0;
+            trails[1].looked = TRAIL_AHEAD_LOOKS;
+            check_ok(trail_next(&trails[1], from, &seq));
+            check_ok(trail_next(&trails[0], from, &from));
+            assert_true(seq == from && trails[1].accounts[0].ahead_count == 0);
+        } while (from != 0);
+    }
+    store_read_end(txn);
+}
+
 static void a_quiet_account_needs_one_page(void **state)
 {
     (void)state;
@@ -220,6 +247,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(named_accounts_have_the_events_of_a_scan, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_short_look_ahead_finds_the_same_records, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_quiet_account_needs_one_page, set_up, tear_down),
     };
