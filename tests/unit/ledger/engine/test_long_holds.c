@@ -261,16 +261,17 @@ static void a_check_has_no_budget(void **state)
     driver.ledger->logs_checks = true;
     items_fill(CAPPED - 2, KIND_LOWER, hold);
     items[CAPPED - 2] = pay("alice", "nobody", 1);
-    for (uint32_t i = 0; i < 3; i++) {
-        struct call *call = batch_make(ALICE, REQUEST_ATOMIC, CAPPED - 1);
-        driver_submit(&driver, call);
-        const struct ledger_entry *entry = driver_verify(&driver);
-        assert_non_null(entry);
-        assert_false(driver_apply_entry(&driver, entry).disputed);
-        assert_int_equal(call_code(call, CAPPED - 2), CODE_ACCOUNT_NOT_FOUND);
-        call_free(call);
-        driver.now_ns += i * SECOND_NS;
+    assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, CAPPED - 1), CODE_ACCOUNT_NOT_FOUND);
+    struct call *call = batch_make(ALICE, REQUEST_ATOMIC, CAPPED - 1); /* it logs only a check */
+    driver_submit(&driver, call);
+    const struct ledger_entry *entry = driver_verify(&driver);
+    assert_non_null(entry);
+    for (uint32_t i = 0; simulation(ALICE, REQUEST_ATOMIC, CAPPED - 2) != CODE_OVERLOADED; i++) {
+        assert_true(i < FITTING);
     }
+    assert_false(driver_apply_entry(&driver, entry).disputed);
+    assert_int_equal(call_code(call, CAPPED - 2), CODE_ACCOUNT_NOT_FOUND);
+    call_free(call);
 }
 
 static uint64_t wide_payment(void)
