@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "ledger/model/rule.h"
-#include "ledger/rules/apply_work.h"
+#include "ledger/rules/execute.h"
 #include "ledger/rules/hold.h"
 #include "ledger/rules/original.h"
 #include "ledger/rules/rights.h"

@@ -7,7 +7,6 @@
 #include "base/mutant.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/level.h"
-#include "ledger/rules/apply_work.h"
 #include "ledger/rules/credit/expiry.h"
 #include "ledger/rules/credit/terms.h"
 #include "ledger/rules/rights.h"

@@ -144,6 +144,7 @@ static void restoring_finish(struct restoring *restoring, const struct payment *
             continue;
         }
         for (uint32_t i = 0; i < freed.legs_count; i++) {
+            /* NOLINTNEXTLINE(clang-analyzer-core.uninitialized.Assign): set with legs[place] */
             freed.legs[i].amount = restoring->amounts[place][i];
         }
         counters_lower(restoring, &rule, &freed, restoring->legs[place]);

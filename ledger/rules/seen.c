@@ -4,8 +4,8 @@
 #include "ledger/model/extras.h"
 #include "ledger/model/level.h"
 #include "ledger/model/state.h"
-#include "ledger/rules/apply_work.h"
 #include "ledger/rules/compare.h"
+#include "ledger/rules/execute.h"
 
 bool currency_create_seen(struct view *view, const struct command *command, struct seen *seen)
 {
