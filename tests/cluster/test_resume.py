@@ -80,10 +80,16 @@ async def a_log_that_resumed_under_an_unheard_leader_catches_up(run):
         file.write_bytes(before)
         segment = open_segment(cluster, 2)
         overwrite(segment, 0, bytes(batches(segment)[-1][2]))
+        # The log names only the first report. If node 1's came after the resumption, node 2 would
+        # rightly rejoin, so node 3 must not report first.
+        for link in ((2, 3), (3, 2)):
+            await proxies[link].close()
         cluster.start(2, config=f"{cluster.dir}/2.conf")
-        await ledger.logged(2, "once reached")
+        await ledger.logged(2, "node 1 reports")
         for link in ((1, 2), (2, 1)):
             await proxies[link].close()
+        for link in ((2, 3), (3, 2)):
+            await proxies[link].start()
         await ledger.logged(2, "resuming with a log")
         for link in ((1, 2), (2, 1)):
             await proxies[link].start()
