@@ -1,4 +1,4 @@
-"""Small requests of the user `careless` that cause much work, for bench/fair and the topic `work`.
+"""Small requests of the user `careless` that cause much work, for bench/fair and the `work` topics.
 
 Each load prepares the ledger as an administrator, and returns the request to repeat. Ids that
 begin with MARK must be made new for each repetition (`renewed`).

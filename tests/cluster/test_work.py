@@ -9,27 +9,22 @@ import itertools
 import json
 import pathlib
 import re
-import subprocess
-import sys
 
 import costly
-from client import Lost, leg, legs_payment, new_id, payment
+from client import Lost, new_id, payment
 from cluster import patient, wait_until
 from command_line import pay_tool
-from example_programs import addresses, example
-from harness import TREE, case
-from releases import EIGHTH, release_build
+from harness import case
 from restricted_users import key_of, logged_in, user_params
+from work_cluster import PATIENT, opened, pages, rows
 
 BATCH, SIMULATE = "payment.batch", "payment.simulate"
 FUNDS = 10 ** 6
 UNDER_CAP, OVER_CAP = 20, 64  # lowerings
-# With this timeout, a crowded machine causes no `unknown`.
-PATIENT = "request_timeout_ms = 60000\n"
 CONFIRMING = PATIENT + "confirm_results = true"
 ARRAYS, ARRAY_CALLS = 14, 64  # in flight together
+ATTEMPTS = 10
 DISPUTE = "unlike this node"
-WIDE_ACCOUNTS = [f"careless:{number}" for number in range(costly.LEGS)]
 
 
 class Wallet:
@@ -72,19 +67,6 @@ class Wallet:
             (FUNDS - self.spent, FUNDS - len(self.lowered)), account
 
 
-async def opened(run, old=(), **options):
-    """A cluster with a bank and a shop. The nodes in `old` run release 0.6.1."""
-    cluster = run.cluster(**{"nodes": 3, "top": PATIENT, **options})
-    cluster.format()
-    for number in old:
-        cluster.start(number, build=release_build(EIGHTH))
-    cluster.start()
-    await cluster.lead(1)
-    costly.call(cluster, "currency.create", code="EUR", scale=2)
-    costly.open_all(cluster, ["bank", "shop", "careless:a", "careless:b"])
-    return cluster
-
-
 def limit(cluster):
     """From now on, each lowering rereads its hold's records. Before, holds are cheap to make."""
     costly.rules_create(cluster, 1, debit="*", restores=True)
@@ -97,18 +79,6 @@ def over_budget(run):
 
 def wide_refund(cluster):
     return costly.replays(cluster)["params"]["items"][0]
-
-
-async def pages(client, method, **params):
-    found = [await client.settled(method, params)]
-    while found[-1]["cursor"] is not None and not found[-1].get("end"):
-        found.append(await client.settled(method, {**params, "cursor": found[-1]["cursor"]}))
-        assert found[-1]["cursor"] != found[-2]["cursor"] or found[-1].get("end"), "no advance"
-    return found
-
-
-def rows(found, name="payments"):
-    return [row for page in found for row in page[name]]
 
 
 def code_of(reply):
@@ -154,6 +124,15 @@ async def resend_whole(client, items, replays=(), seconds=60):
     await asyncio.wait_for(attempts(), patient(seconds))
     assert left == sorted(left, reverse=True), left
     return len(left) - 1
+
+
+async def until_overloaded(attempt):
+    """Repeats an attempt, which says whether anything was `overloaded`. On a crowded machine, the
+    budget can refill as fast as one batch uses it."""
+    for _ in range(ATTEMPTS):
+        if await attempt():
+            return
+    raise AssertionError("nothing was overloaded")
 
 
 async def admitted(client, method, mode, items, **more):
@@ -204,7 +183,7 @@ async def a_refusal_for_work_decides_no_later_payment(run):
     limit(cluster)
     wallet = Wallet(cluster, "careless", earlier=run.rounds(17, 1000))
     client = await logged_in(run, cluster, "careless", 2)
-    assert await resend_whole(client, wallet.freeing(900)) > 0, "nothing was overloaded"
+    await until_overloaded(lambda: resend_whole(client, wallet.freeing(900)))
     await wallet.check(client)
     await cluster.wait_equal()
 
@@ -215,13 +194,15 @@ async def items_that_follow_a_delayed_payment_wait_for_it(run):
     wallet = Wallet(cluster, "careless")
     limit(cluster)
     client = await logged_in(run, cluster, "careless")
-    sale = payment("careless:a", "careless:b", 9, reference="sale")
-    held, ended = (payment("careless:a", "careless:b", 9, hold_seconds=3600) for _ in range(2))
-    items = [*wallet.freeing(over_budget(run)), sale, sale, held, ended,
-             *({"id": new_id(), kind: original["id"], "amount": "1"} for kind, original in
-               (("refund", sale), ("raise", held), ("lower", held), ("capture", held))),
-             {"id": new_id(), "release": ended["id"]}]
-    assert await resend_whole(client, items) > 0, "nothing was overloaded"
+
+    def items():
+        sale = payment("careless:a", "careless:b", 9, reference=new_id())
+        held, ended = (payment("careless:a", "careless:b", 9, hold_seconds=3600) for _ in range(2))
+        return [*wallet.freeing(over_budget(run)), sale, sale, held, ended,
+                *({"id": new_id(), kind: original["id"], "amount": "1"} for kind, original in
+                  (("refund", sale), ("raise", held), ("lower", held), ("capture", held))),
+                {"id": new_id(), "release": ended["id"]}]
+    await until_overloaded(lambda: resend_whole(client, items()))
     await wallet.check(client)
 
 
@@ -249,7 +230,7 @@ async def a_batch_gets_through_although_its_leader_dies_in_the_middle(run):
         wallet, refund = Wallet(cluster, "careless"), wide_refund(cluster)
         limit(cluster)
         for attempt in itertools.count():
-            assert attempt < 5, "the leader never died in the middle of the batch"
+            assert attempt < ATTEMPTS, "no batch was both cut by the leader's death and overloaded"
             items = wallet.freeing(over_budget(run))
             # The replays keep the leader busy between two lowerings.
             padded = [*items[:10], *[refund] * 4000, *items[10:]]
@@ -258,9 +239,8 @@ async def a_batch_gets_through_although_its_leader_dies_in_the_middle(run):
             cut &= "error" in await client.reply("payment.get", {"id": items[10]["id"]})
             retries = await resend_whole(client, [*items[:10], refund, *items[10:]], [refund])
             await wallet.check(client)
-            if cut:
+            if cut and retries:
                 break
-        assert retries > 0, "nothing was overloaded"
         await cluster.wait_equal()
         assert not any(DISPUTE in cluster.log_text(number) for number in cluster.nodes)
         cluster.check_no_crash()
@@ -278,6 +258,11 @@ async def abort_and_resend(client, items, between=None):
             await between()
 
 
+async def free_among_replays(client, wallet, run, replays):
+    *lowerings, last = wallet.freeing(over_budget(run))
+    return await resend_whole(client, [*lowerings, *replays, last], replays[:1])
+
+
 @case(120)
 async def confirming_nodes_dispute_nothing(run):
     cluster = await opened(run, top=CONFIRMING)
@@ -285,9 +270,8 @@ async def confirming_nodes_dispute_nothing(run):
     limit(cluster)
     term = (await cluster.status(1))["term"]
     client, *followers = [await logged_in(run, cluster, "careless", one) for one in cluster.nodes]
-    items = wallet.freeing(over_budget(run))
-    items[-1:-1] = [refund] * 20
-    assert await resend_whole(followers[0], items, [refund]) > 0, "nothing was overloaded"
+    await until_overloaded(lambda: free_among_replays(followers[0], wallet, run, [refund] * 20))
+    lowered = costly.lowering(wallet.hold, wallet.lowered[-1])
 
     async def overdraw_followers():
         await asyncio.gather(*(overdraw(one, wallet, stale=True) for one in followers))
@@ -297,7 +281,7 @@ async def confirming_nodes_dispute_nothing(run):
 
     async def replay():
         for mode in ("independent", "atomic"):
-            reply = await ask(followers[1], BATCH, mode, [refund, items[0]] * 20, results="refused")
+            reply = await ask(followers[1], BATCH, mode, [refund, lowered] * 20, results="refused")
             assert reply.get("result", {}).get("replayed") == 40, reply
     await while_overdrawn(client, wallet, replay)
     await wallet.check(client)
@@ -316,9 +300,16 @@ async def mixed_cluster(run, old):
     async def work(wallet, node):
         client = await logged_in(run, cluster, wallet.user, node)
         replays = [refund] * 20 * (wallet.user == "careless")
-        *lowerings, last = wallet.freeing(over_budget(run))
-        retries = await resend_whole(client, [*lowerings, *replays, last], [refund])
-        assert (retries > 0) == limits, retries
+
+        async def attempt():
+            # A node of the old release is built without optimization. While it confirms, batches
+            # may be too slow to use up the budget.
+            await overdraw(await logged_in(run, cluster, wallet.user, 1), wallet)
+            return await free_among_replays(client, wallet, run, replays)
+        if limits:
+            await until_overloaded(attempt)
+        else:
+            assert await free_among_replays(client, wallet, run, replays) == 0
         # New nodes must confirm what an old leader does beyond their own cap.
         await abort_and_resend(client, wallet.aborting(5 if limits else OVER_CAP))
         await wallet.check(client)
@@ -344,19 +335,25 @@ async def the_command_line_finishes_with_its_default_timeout(run):
     cluster = await opened(run, top="")
     wallet = Wallet(cluster, "careless")
     limit(cluster)
-    items = wallet.freeing(run.rounds(over_budget(run), 2000))
     path = pathlib.Path(cluster.dir, "lowerings.jsonl")
-    # A dry run in several parts is not certain, and says so with status 3.
-    for lines, more, status in ((items[:OVER_CAP], ("--dry-run",), 3), (items, (), 0)):
-        path.write_text("".join(json.dumps(one) + "\n" for one in lines))
-        done = await asyncio.to_thread(pay_tool, cluster, "batch", str(path), "--json", *more,
+
+    async def batch(items, *options, status=0):
+        path.write_text("".join(json.dumps(one) + "\n" for one in items))
+        return await asyncio.to_thread(pay_tool, cluster, "batch", str(path), "--json", *options,
                                        status=status, timeout_s=120,
                                        env={"PAYLEDGER_KEY": key_of("careless")})
-    assert [(one["id"], one["status"]) for one in json.loads(done.stdout)["payments"]] == \
-        [(one["id"], "lowered" if "lower" in one else "posted") for one in items]
+
+    async def attempt():
+        items = wallet.freeing(run.rounds(over_budget(run), 2000))
+        # A dry run in several parts is not certain, and says so with status 3.
+        await batch(items[:OVER_CAP], "--dry-run", status=3)
+        done = await batch(items)
+        assert [(one["id"], one["status"]) for one in json.loads(done.stdout)["payments"]] == \
+            [(one["id"], "lowered" if "lower" in one else "posted") for one in items]
+        metrics = b"".join(cluster.http(number, "GET", "/metrics")[2] for number in cluster.nodes)
+        return re.search(rb'payledger_batch_items_total{[^}]*"overloaded"[^}]*} [1-9]', metrics)
+    await until_overloaded(attempt)
     await wallet.check(await run.client(cluster))
-    metrics = b"".join(cluster.http(number, "GET", "/metrics")[2] for number in cluster.nodes)
-    assert re.search(rb'payledger_batch_items_total{[^}]*"overloaded"[^}]*} [1-9]', metrics)
 
 
 # ---- the cap, and whom the limits spare --------------------------------------------------------
@@ -451,148 +448,3 @@ async def one_clients_work_refuses_nothing_of_another(run):
         assert codes == {"ok": ARRAYS * ARRAY_CALLS}, codes
     await other.check(neighbor)
     await wallet.check(careless)
-
-
-# ---- lists -------------------------------------------------------------------------------------
-
-def wide(**more):
-    return legs_payment(*(leg(name, "careless:b", 1) for name in WIDE_ACCOUNTS), **more)
-
-
-async def reading(run):
-    """The user `reader` has too many accounts for an index, and sees none of WIDE_ACCOUNTS."""
-    cluster = await opened(run, nodes=1)
-    costly.open_all(cluster, [*WIDE_ACCOUNTS, *(f"reader:{number}" for number in range(100))])
-    for user, accounts in (("reader", "reader:*"), ("owner", "careless:*")):
-        costly.call(cluster, "user.create", **user_params(user, role="read", accounts=[accounts]))
-    return cluster, await logged_in(run, cluster, "reader")
-
-
-def scatter(cluster, hidden, visible, gaps=(150, 0, 1, 63, 64, 65, 200)):
-    """Posts a visible payment after each run of hidden ones, and hidden ones at the end.
-    Returns the ids of the visible ones."""
-    items, ids, numbers = [], [], itertools.count()
-    for gap in gaps:
-        items += [hidden(next(numbers)) for _ in range(gap)] + [visible(next(numbers))]
-        ids.append(items[-1]["id"])
-    costly.post_all(cluster, items + [hidden(next(numbers)) for _ in range(70)], 128)
-    return ids
-
-
-def ids_of(found, name="payments", field="id"):
-    return [row[field] for row in rows(found, name)]
-
-
-LIBRARY_LIST = """
-import asyncio, json, sys, payledger
-node, params = sys.argv[1], json.loads(sys.argv[2])
-async def listed():
-    async with payledger.AsyncClient([node]) as client:
-        return [one["id"] async for one in client.payment.list(**params)]
-with payledger.Client([node]) as client:
-    print(json.dumps([[one["id"] for one in client.payment.list(**params)], asyncio.run(listed())]))
-"""
-
-
-async def check_callers(cluster, client, command, status, ids):
-    """The protocol, the command line and both Python clients go on past an empty page."""
-    for size in (2, 1000):
-        found = await pages(client, "payment.list", status=status, limit=size)
-        assert ids_of(found) == ids, size
-        assert not found[0]["payments"], "the hidden legs did not end the first page"
-    key = {"PAYLEDGER_KEY": key_of("reader")}
-    for options, wanted in (((), ids), (("--limit", "3"), ids[:3]), (("--json",), ids)):
-        shown = pay_tool(cluster, command, *options, env=key).stdout
-        assert re.findall(r"[0-9a-f]{8}-[0-9a-f-]{27}", shown) == wanted, (options, shown)
-    done = subprocess.run(
-        [sys.executable, "-B", "-c", LIBRARY_LIST, *addresses(cluster),
-         json.dumps({"status": status})], env={**key, "PYTHONPATH": f"{TREE}/sdk/python"},
-        stdout=subprocess.PIPE, timeout=patient(30), check=True)
-    assert json.loads(done.stdout) == [ids, ids]
-
-
-@case(60)
-async def holds_are_listed_past_hidden_ones(run):
-    cluster, client = await reading(run)
-    ids = scatter(cluster, lambda number: wide(hold_seconds=3600 + number),
-                  lambda number: payment("reader:1", "shop", 1, hold_seconds=3600 + number))
-    await check_callers(cluster, client, "holds", "held", ids)
-
-
-@case(90)
-async def pending_payments_are_listed_and_checked_past_hidden_ones(run):
-    cluster, client = await reading(run)
-    for debit, approver in (("careless:*", "owner"), ("reader:*", "reader")):
-        costly.call(cluster, "rule.create", id=approver, debit=debit, currency="EUR", max="0",
-                    approvers=[approver])
-    ids = scatter(cluster, lambda _: wide(), lambda _: payment("reader:1", "shop", 1))
-    await check_callers(cluster, client, "waiting", "pending", ids)
-
-    blocked = pathlib.Path(cluster.dir, "blocked.txt")
-    blocked.write_text("mule:*\n")
-    check = await asyncio.create_subprocess_exec(
-        *example("fraud_check.py", str(blocked), *addresses(cluster)), stdout=subprocess.PIPE,
-        env={"PAYLEDGER_KEY": key_of("reader"), "PYTHONDONTWRITEBYTECODE": "1"})
-    try:
-        for one in ids:
-            assert (await check.stdout.readline()).decode() == f"{one} posted\n"
-    finally:
-        if check.returncode is None:
-            check.kill()
-        await check.wait()
-    assert not rows(await pages(client, "payment.list", status="pending"))
-
-
-@case(90)
-async def no_cursor_of_a_prefix_search_names_a_hidden_payment(run):
-    cluster, client = await reading(run)
-
-    def named(number):
-        return {"id": f"abcdef00-0000-4000-8000-{number:012}", "reference": f"order {number:05}"}
-    ids = scatter(cluster, lambda number: wide(**named(number)),
-                  lambda number: payment("reader:1", "shop", 1, **named(number)))
-    for search in ({"prefix": "abcdef"}, {"reference_prefix": "order"}):
-        for size in (1, 2, 1000):
-            found = await pages(client, "payment.list", limit=size, **search)
-            assert ids_of(found) == ids, (search, size)
-            for page in found[:-1]:
-                assert page["payments"] and page["cursor"] == str(page["payments"][-1]["seq"]), page
-
-
-@case(90)
-async def events_of_64_accounts_with_wide_payments_are_listed_once(run):
-    cluster, _ = await reading(run)
-    items = []
-    for number in range(run.rounds(200, 3000)):
-        items += [wide(hold_seconds=3600) if number % 97 == 70 else wide(),
-                  payment("bank", "shop", 1, hold_seconds=3600)]
-    items.append(payment(WIDE_ACCOUNTS[-1], "shop", 1, hold_seconds=3600))
-    costly.post_all(cluster, items, 256)
-    own = [one for one in items if one.get("debit") != "bank"]
-    for client in (await logged_in(run, cluster, "owner"), await run.client(cluster)):
-        for order, step in (("oldest", 1), ("newest", -1)):
-            for kind, is_hold in (("payment.held", True), ("payment.posted", False)):
-                found = await pages(client, "event.list", accounts=WIDE_ACCOUNTS, types=[kind],
-                                    order=order, limit=1000)
-                assert ids_of(found, "events") == \
-                    [one["id"] for one in own if ("hold_seconds" in one) == is_hold][::step]
-                assert len(found) > 2, (order, kind)
-
-
-@case(90)
-async def a_statement_has_each_line_once_among_wide_holds(run):
-    cluster, _ = await reading(run)
-    client = await logged_in(run, cluster, "owner")
-    ids = scatter(cluster, lambda _: wide(hold_seconds=3600),
-                  lambda _: payment("careless:a", "careless:b", 1), gaps=(500, 0, 1, 300))
-    for span in ({}, {"effective_before": "2200-01-01T00:00:00Z"}):
-        for order, step in (("oldest", 1), ("newest", -1)):
-            found = await pages(client, "account.statement", id="careless:b", order=order,
-                                limit=1000, **span)
-            assert [(line["payment"], int(line["posted"])) for line in rows(found, "lines")] == \
-                list(zip(ids, itertools.count(1)))[::step], (span, order)
-            assert len(found) > 1, f"the legs of the holds ended no page: {span} {order}"
-            assert {(page["opening"], page["closing"]) for page in found} == {("0", str(len(ids)))}
-    shown = pay_tool(cluster, "statement", "careless:b", "--json",
-                     env={"PAYLEDGER_KEY": key_of("owner")}).stdout
-    assert re.findall(r"[0-9a-f]{8}-[0-9a-f-]{27}", shown) == ids, shown
