@@ -18,8 +18,6 @@ from payledger import Client, LedgerError, Refused
 from payledger.types import Payment, PaymentEvent
 
 ACCOUNT_OR_PATTERN = re.compile(r"[\w:.-]{1,64}|([\w:.-]{0,62}[:._-])?\*", re.ASCII)
-ACCOUNT_HEADER = re.compile(r"account([ _]id)?", re.IGNORECASE)
-NO_TITLE = re.compile(r"\d|.*[:*]")  # such a cell shows that its line is data, not a header
 
 
 class BadList(Exception):
@@ -35,17 +33,13 @@ def read_lines(path: Path) -> list[str]:
     return data.decode(encoding, errors="replace").splitlines()
 
 
-def account_in(cells: list[str], header: list[bool]) -> str:
-    """`header` is true for the column of the accounts, and is empty if the list has no header."""
-    if len(header) > 1 and len(cells) != len(header):
-        raise BadList(f"expected the {len(header)} cells of the header, but found {len(cells)}")
-    found = [cells[header.index(True)]] if len(header) > 1 else [cell for cell in cells if cell]
-    if len(found) > 1:
-        raise BadList("cannot tell which cell is the account. Write one account a line, or begin "
-                      'the list with a header that names one column "account"')
-    if not ACCOUNT_OR_PATTERN.fullmatch(found[0]):
-        raise BadList(f"{found[0][:80]!a} is neither an account id nor a pattern such as mule:*")
-    return found[0]
+def account_in(cells: list[str]) -> str:
+    """Almost any word can be an id, so not even a header proves which column has the accounts."""
+    if len(cells) > 1:
+        raise BadList("cannot tell which cell is the account. Save only the column of the accounts")
+    if not ACCOUNT_OR_PATTERN.fullmatch(cells[0]):
+        raise BadList(f"{cells[0][:80]!a} is neither an account id nor a pattern such as mule:*")
+    return cells[0]
 
 
 def read_blocked(path: Path) -> list[str]:
@@ -53,21 +47,14 @@ def read_blocked(path: Path) -> list[str]:
     lines = read_lines(path)
     separator = re.search("[,;\t]", "".join(lines))
     blocked: list[str] = []
-    header: list[bool] = []
     for number, line in enumerate(lines, 1):
         try:
             # Each line is parsed alone, so that a stray quote cannot hide the following lines.
             row = next(csv.reader([line], delimiter=separator[0] if separator else ",",
                                   skipinitialspace=True, strict=True))
-            cells = [cell.strip() for cell in row]
-            named = [bool(ACCOUNT_HEADER.fullmatch(cell)) for cell in cells]
-            is_header = sum(named) == 1 and not any(map(NO_TITLE.match, cells))
-            if not blocked and not header and is_header:
-                header = named
-                if len(cells) == 1:  # a header of one column could also be an id
-                    blocked.append(cells[0])
-            elif any(cells):
-                blocked.append(account_in(cells, header))
+            cells = [cell.strip() for cell in row if cell.strip()]
+            if cells and [cell.lower() for cell in cells] != ["account id"]:
+                blocked.append(account_in(cells))
         except csv.Error as error:
             raise BadList(f"{path}, line {number}: check the quotes ({error})") from None
         except BadList as error:

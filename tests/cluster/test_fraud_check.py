@@ -17,18 +17,17 @@ UNDERSTOOD = [
       for name in ("utf-8", "utf-16-le", "utf-16-be", "utf-32-le", "utf-32-be")),
     b"mule:1\rmule:2", b"\n mule:1\t\n\nmule:2\xc2\xa0\n", b'"mule:1"\n "mule:2"\n', b"mule:*\n",
     b"Mule:1\nMULE:2\n", b"Mule:*\n",
-    b"mule:1,,\n,,\nmule:2,,\n", b";mule:1\n;mule:2\n", b"Account ID\nmule:1\nmule:2\n",
-    b'account,reason\nmule:1,shop\nmule:2,"stolen, 5"" card"\n',
-    b"Name;Account;Sum\nM\xfcller;mule:1;1,50\n;;\nshop;mule:2;\n",
-    "reason\taccount_id\r\nsaid, twice\tmule:*\r\n".encode("utf-16")]
+    b"mule:1,,\n,,\nmule:2,,\n", b";mule:1\n;mule:2\n", b"Account ID\nmule:1\nmule:2\n"]
 # Each list has the number of the line that the program must name.
 NOT_UNDERSTOOD = [
     (b"mule:1,stolen\n", 1), (b"2027-01-03;mule:1\n", 1), (b"shop\nmule:2\tmule:1\n", 2),
     (b"id,iban\n1,mule:1\n", 1), (b"account,account\nshop,mule:1\n", 1), (b"\nmule: 1\n", 2),
     (b"mule*\n", 1), (b"*:1\n", 1), (b"'mule:1'\n", 1), (b"shop\n1.23457E+15\n", 2),
-    (b"account\nshop,mule:1\n", 2), (b"name,account,note\nDoe,Jo,mule:1,\n", 2),
-    (b"name,account\nmule:1,\n", 2), (b'account,note\nshop,"5\nmule:1,6"\n', 2),
-    (b"mule:1,account\nmule:2,card\n", 1), (b"4711;Account\nmule:1;Account\n", 1),
+    (b"account\nshop,mule:1\n", 2), (b'shop\n"5\nmule:1"\n', 2), (b"account,mule,shop\n", 1),
+    (b"Account,Account number\nMule,mule:1\n", 1), (b"bob,account\nmule:1,card\n", 1),
+    (b"mule:1,account\nmule:2,card\n", 1), (b"Account,,\nmule:2,mule:1,\n", 2),
+    (b"Name;Account;Sum\nM\xfcller;mule:1;1,50\n", 1), (b"shop,\nmule:2;mule:1\n", 2),
+    ("reason\taccount_id\r\nsaid, twice\tmule:*\r\n".encode("utf-16"), 1),
     (PLAIN.encode("utf-16-le"), 1), (b"shop\n\xef\xbb\xbfmule:1\n", 2), (b"PK\x03\x04\xff", 1)]
 
 
