@@ -272,6 +272,9 @@ class Full(Case):
     def test_the_copy_is_shared_with_release_0_6_1(self):
         self.share_copy("b9dde93b")
 
+    def test_the_copy_is_shared_with_release_0_6_2(self):
+        self.share_copy("5e21c8a8")
+
     def share_copy(self, commit):
         self.new_ledger()
         add_history(self.client, self.nodes)

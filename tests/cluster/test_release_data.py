@@ -14,9 +14,9 @@ from client import new_id, payment
 from cluster import patient, wait_until
 from harness import case
 from preload import preloaded
-from releases import (CONFIG, DATA, EIGHTH, FIFTH, FIRST, FOURTH, HUGE, ODD_REFERENCES, SECOND,
-                      SEVENTH, SIXTH, THIRD, TRY_AGAIN, check_answers, check_odd_references, daemon,
-                      take_over, unpacked)
+from releases import (CONFIG, DATA, EIGHTH, FIFTH, FIRST, FOURTH, HUGE, NINTH, ODD_REFERENCES,
+                      SECOND, SEVENTH, SIXTH, THIRD, TRY_AGAIN, check_answers, check_odd_references,
+                      daemon, take_over, unpacked)
 
 
 def files_of(directory):
@@ -37,7 +37,7 @@ async def directories_start(run, commit):
     shutil.move(old / "data", cluster.dir)
     for number in cluster.nodes:
         cluster.vouch(number, check=True)
-    converts = (commit not in (SIXTH, SEVENTH, EIGHTH)
+    converts = (commit not in (SIXTH, SEVENTH, EIGHTH, NINTH)
                 or "MB in store format" in daemon(cluster, "test"))
     client = await started(run, cluster)
     await check_answers(client, answers)
@@ -92,6 +92,11 @@ async def the_directories_of_the_eighth_release_start(run):
 
 
 @case(180)
+async def the_directories_of_the_ninth_release_start(run):
+    await directories_start(run, NINTH)
+
+
+@case(180)
 async def the_backup_and_a_survivor_of_the_second_release_are_restored(run):
     await backup_and_survivor_are_restored(run, SECOND)
 
@@ -126,6 +131,11 @@ async def the_backup_and_a_survivor_of_the_eighth_release_are_restored(run):
     await backup_and_survivor_are_restored(run, EIGHTH)
 
 
+@case(180)
+async def the_backup_and_a_survivor_of_the_ninth_release_are_restored(run):
+    await backup_and_survivor_are_restored(run, NINTH)
+
+
 def missing(cluster, source, **env):
     done = cluster.daemon("missing", "--from", str(source), "--node",
                           f"127.0.0.1:{cluster.nodes[1].client_port}", env=env)
@@ -145,7 +155,8 @@ async def missing_reads_the_ledger_of_every_release(run):
     for commit, name, common in ((FIRST, "killed", 40), (SECOND, "data/node1", 81),
                                  (THIRD, "data/node1", 81), (FOURTH, "data/node1", 81),
                                  (FIFTH, "data/node1", 81), (SIXTH, "data/node1", 81),
-                                 (SEVENTH, "data/node1", 81), (EIGHTH, "data/node1", 81)):
+                                 (SEVENTH, "data/node1", 81), (EIGHTH, "data/node1", 81),
+                                 (NINTH, "data/node1", 81)):
         cluster, old, _ = unpacked(run, commit, 1)
         source, temporary = old / name, pathlib.Path(cluster.dir, "tmp")
         temporary.mkdir()
@@ -198,7 +209,7 @@ async def an_interrupted_missing_leaves_no_copy_of_the_ledger(run):
 
 @case(180)
 async def the_stopped_nodes_of_later_releases_are_checked_and_backed_up(run):
-    for commit in (SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH):
+    for commit in (SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH):
         cluster, old, _ = unpacked(run, commit, 3)
         shutil.move(old / "data", cluster.dir)
         seq = re.search(r"is whole: seq (\d+)", daemon(cluster, "check", "--full")).group(1)

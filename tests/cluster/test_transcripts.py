@@ -75,6 +75,11 @@ async def release_b9dde93b(run):
     await check(run, "b9dde93b")
 
 
+@case(120)
+async def release_5e21c8a8(run):
+    await check(run, "5e21c8a8")
+
+
 @case()
 async def only_additions_pass(_run):
     def paths(old, new):

@@ -3,7 +3,7 @@ from harness import case
 from journal_transfer import check_transferred, kill_in_transfer, leftovers
 from kill_procedures import episode, folder, leave_behind, pay, plain, stop
 from kill_sweep import DOWN, PEER, VICTIM
-from releases import EIGHTH, FIFTH, FOURTH, SECOND, SEVENTH, SIXTH, THIRD, release_build
+from releases import EIGHTH, FIFTH, FOURTH, NINTH, SECOND, SEVENTH, SIXTH, THIRD, release_build
 
 REAL_TIMEOUTS = True
 
@@ -74,6 +74,11 @@ async def with_the_seventh_release(run):
 @case(150)
 async def with_the_eighth_release(run):
     await journals_in_both_directions(run, EIGHTH)
+
+
+@case(150)
+async def with_the_ninth_release(run):
+    await journals_in_both_directions(run, NINTH)
 
 
 @case(150)

@@ -17,7 +17,7 @@ from .. import paths, sandbox, tools
 from . import plan
 from .machine import MUTANT_PRELOADS
 
-OLD_RELEASE = "b9dde93b"  # 0.6.1
+OLD_RELEASE = "5e21c8a8"  # 0.6.2
 WALK_S_MAX = 900
 
 
