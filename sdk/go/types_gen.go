@@ -8,7 +8,7 @@ import (
 )
 
 // Version is the version of this library.
-const Version = "0.6.2"
+const Version = "0.6.3"
 
 // PaymentKind is one of the constants below, or a value of a newer server.
 type PaymentKind string
