@@ -16,7 +16,7 @@ from cluster import patient, wait_until
 from command_line import pay_tool
 from harness import case
 from restricted_users import key_of, logged_in, user_params
-from work_cluster import PATIENT, opened, pages, rows
+from work_cluster import DISPUTE, PATIENT, opened, pages, rows
 
 BATCH, SIMULATE = "payment.batch", "payment.simulate"
 FUNDS = 10 ** 6
@@ -24,7 +24,6 @@ UNDER_CAP, OVER_CAP = 20, 64  # lowerings
 CONFIRMING = PATIENT + "confirm_results = true"
 ARRAYS, ARRAY_CALLS = 14, 64  # in flight together
 ATTEMPTS = 10
-DISPUTE = "unlike this node"
 
 
 class Wallet:
