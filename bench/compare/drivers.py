@@ -9,7 +9,7 @@ import time
 import uuid
 from typing import Any
 
-from . import figures, workspace
+from . import figures, limits, workspace
 from .payledger import Payledger
 from .workload import Workload
 
@@ -48,6 +48,19 @@ def http(system: Payledger, load: Workload) -> Result:
             "latency_us": {"p50": done["p50"], "p99": done["p99"]},
             "cores": cpu_s * 1e6 / done["us"],
             "right": system.stored() - before >= done["requests"]}
+
+
+def under_limits(system: Payledger, load: Workload) -> Result:
+    """The load with an API key, under the guide's rules. Each account is a customer and a seller.
+    Later rounds repeat the set-up, which changes nothing."""
+    leader = system.ready()
+    for method, params in limits.guide("bench-*", "bench-*"):
+        call(system, leader, method,
+             params | {"currency": "BENCH"} if "currency" in params else params)
+    result = system.run(load, env={"PAYLEDGER_BENCH_KEY": limits.KEY})
+    if result["refused"] > result["overloaded"]:
+        raise workspace.Failed("payments were refused although they are within all limits")
+    return result
 
 
 def pay_then_list(system: Payledger, load: Workload) -> Result:

@@ -71,6 +71,7 @@ LOADS = (
     Load("full", "4 clients, batches of 8,189", "batches", FULL),
     Load("random", "4 clients, batches of 8,189, random ids", "batches",
          dataclasses.replace(FULL, ids="random")),
+    Load("limits", "`full` with an API key, under rules", "limits", FULL, drivers.under_limits),
     Load("used", "`full` after 8 s of orders, random ids", "used", FULL,
          after=dataclasses.replace(ORDERS, accounts=FULL.accounts, seconds=8)),
     # It comes first in its group, and fills the account cache for the other two.
