@@ -121,6 +121,27 @@ bool state_in_force(struct view *view, uint64_t holder, struct in_force *in_forc
     return false;
 }
 
+const struct rules *state_rules(struct view *view, struct rules *room)
+{
+    struct rules *copy = view->functions->rules_copy(view);
+    if (copy != NULL && copy->known) {
+        return copy;
+    }
+    struct rules *rules = copy != NULL ? copy : room;
+    const uint64_t rows_read = view->rows_read;
+    struct in_force in_force;
+    (void)state_in_force(view, 0, &in_force);
+    uint32_t count = 0;
+    while (count < in_force.count &&
+           state_rule_of(view, TABLE_RULES, in_force.seqs[count], &rules->list[count])) {
+        count++;
+    }
+    rules->count = count;
+    rules->known = view->error == STATUS_OK;
+    view->rows_read = rows_read;
+    return rules;
+}
+
 void state_counter(struct view *view, uint64_t rule_seq, uint64_t account, struct counter *counter)
 {
     uint8_t key[COUNTER_KEY_BYTES];

@@ -115,6 +115,13 @@ struct in_force {
     uint64_t seqs[IN_FORCE_MAX];
 };
 
+/* The rules in force, oldest first. */
+struct rules {
+    bool known; /* the rest is filled in, and current */
+    uint32_t count;
+    struct rule list[IN_FORCE_MAX];
+};
+
 /* What has passed under a mandate, or from one account under a rule, in the newest window. */
 struct counter {
     uint64_t rule_seq, account;      /* whose it is: account is 0 under a mandate */
@@ -140,6 +147,11 @@ bool state_rule_of(struct view *view, enum table table, uint64_t seq, struct rul
 bool state_rule_named(struct view *view, struct text id, struct rule *rule);
 /* False, and an empty list, where he has never had any. */
 bool state_in_force(struct view *view, uint64_t holder, struct in_force *in_force);
+/*
+ * Borrowed until the next write of a rule or mandate. `room` is used if the view has no copy. It
+ * adds nothing to view->rows_read, so that the count does not depend on the copy.
+ */
+const struct rules *state_rules(struct view *view, struct rules *room);
 /* Nothing is used where nothing was counted yet. */
 void state_counter(struct view *view, uint64_t rule_seq, uint64_t account, struct counter *counter);
 

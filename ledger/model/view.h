@@ -14,6 +14,7 @@
 #include "ledger/model/access.h"
 #include "ledger/model/table.h"
 
+struct rules;
 struct view;
 
 /* A key with its own memory: where a walk stands. Size 0: before the first row. */
@@ -40,6 +41,8 @@ struct view_functions {
     /* Of an account, without the rest of it; 0: there is none. It never changes, so that nobody
      * needs to look for a newer one. */
     uint32_t (*account_currency)(struct view *view, uint64_t number);
+    /* Where state_rules may keep the rules in force until one changes; NULL: nowhere. */
+    struct rules *(*rules_copy)(struct view *view);
 };
 
 struct view {

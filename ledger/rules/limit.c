@@ -140,7 +140,6 @@ bool limits_allow(struct view *view, const struct payment *payment, const u128 *
                   const struct plan *plan, struct decision *decision, struct beyond *beyond)
 {
     struct rule rule;
-    struct in_force rules;
     assert(decision->code == CODE_OK && decision->counted.count == 0);
     beyond->count = 0;
     for (uint32_t i = 0; i < plan->mandates.count && !(i > 0 && MUTANT("one-mandate-counted"));
@@ -154,11 +153,13 @@ bool limits_allow(struct view *view, const struct payment *payment, const u128 *
     if (view->count[TABLE_RULES] == 0 || (MUTANT("hold-passes-rule") && payment_holds(payment))) {
         return true;
     }
-    (void)state_in_force(view, 0, &rules);
-    for (uint32_t i = 0; i < rules.count; i++) {
-        if (state_rule_of(view, TABLE_RULES, rules.seqs[i], &rule) &&
-            !rule_allows(view, &rule, payment, earlier, plan, legs_covered(&rule, payment, plan),
-                         decision, beyond)) {
+    struct rules room; /* not zeroed: it is large */
+    const struct rules *rules = state_rules(view, &room);
+    view->rows_read += 1 + rules->count * payment->legs_count / WORK_MATCHES_PER_ROW;
+    for (const struct rule *one = rules->list; one < rules->list + rules->count; one++) {
+        const uint64_t legs = legs_covered(one, payment, plan);
+        view->rows_read += legs != 0 ? 1 : 0;
+        if (legs != 0 && !rule_allows(view, one, payment, earlier, plan, legs, decision, beyond)) {
             return false;
         }
     }
@@ -222,20 +223,33 @@ static void share_count(struct view *view, const struct rule *rule, const struct
     view_put(view, TABLE_COUNTERS, counter_key(key, rule->seq, share->account), &counter);
 }
 
+/* A rule in force is borrowed, and anything else is read into *room. NULL: the view has failed. */
+static const struct rule *limit_find(struct view *view, const struct rules *rules, uint64_t seq,
+                                     struct rule *room)
+{
+    for (uint32_t i = 0; rules != NULL && i < rules->count; i++) {
+        if (rules->list[i].seq == seq) {
+            view->rows_read++;
+            return &rules->list[i];
+        }
+    }
+    return state_rule(view, seq, room) ? room : NULL;
+}
+
 void limits_count(struct view *view, const struct payment *payment, const struct decision *decision)
 {
     if (payment->kind == KIND_RAISE && MUTANT("raise-not-counted")) {
         return;
     }
+    struct rules room;
+    const struct rules *rules = view->count[TABLE_RULES] != 0 ? state_rules(view, &room) : NULL;
     for (uint32_t i = 0; i < decision->counted.count; i++) {
         const struct cover *cover = &decision->counted.list[i];
-        struct rule rule;
-        if (!state_rule(view, cover->seq, &rule)) {
-            return;
-        }
-        for (uint64_t rest = cover->legs; rest != 0;) {
-            const struct share share = share_take(&rule, payment, &rest);
-            share_count(view, &rule, &share, decision);
+        struct rule other;
+        const struct rule *rule = limit_find(view, rules, cover->seq, &other);
+        for (uint64_t rest = cover->legs; rest != 0 && rule != NULL;) {
+            const struct share share = share_take(rule, payment, &rest);
+            share_count(view, rule, &share, decision);
         }
     }
 }

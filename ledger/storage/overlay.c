@@ -202,7 +202,17 @@ static uint32_t account_currency(struct view *view, uint64_t number)
     return below(overlay, true) ? currency : 0;
 }
 
+/* Each command that changes the list of rules in force also writes a rule. */
+static struct rules *rules_copy(struct view *view)
+{
+    struct overlay *overlay = overlay_of(view);
+    return overlay->maps[TABLE_RULES].count == 0 || MUTANT("rules-in-flight-unseen")
+               ? overlay->base->functions->rules_copy(overlay->base)
+               : NULL;
+}
+
 static const struct view_functions overlay_functions = {.get = get,
+                                                        .rules_copy = rules_copy,
                                                         .put = put,
                                                         .erase = erase,
                                                         .delete = delete,

@@ -7,6 +7,7 @@
 #include "ledger/storage/store_internal.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/model/level.h"
 #include "ledger/model/row.h"
 
@@ -30,7 +31,9 @@ struct store_sizes store_sizes = {.small_run_keys = KEY_SMALL_RUN_KEYS,
                                   .accounts_min = CHANGES_ACCOUNTS_MIN,
                                   .change_block_bytes = CHANGES_BLOCK_BYTES,
                                   .accounts_per_block = CHANGES_ACCOUNTS_PER_BLOCK,
-                                  .slice_blocks = CHANGES_SLICE_BLOCKS};
+                                  .slice_blocks = CHANGES_SLICE_BLOCKS,
+                                  .counter_copies = COUNTER_COPIES,
+                                  .limit_copies = LIMIT_COPIES};
 
 static const char store_format_key[] = "format";
 static const char store_position_key[] = "position";
@@ -234,6 +237,7 @@ enum status store_open(struct store **store, const struct store_options *options
     opened->records_only = options->records_only;
     opened->write.store = opened;
     store_cache_init(opened, options->cached_accounts);
+    limit_copies_init(&opened->limits);
     store_news_init(opened);
     for (int i = 0; i < KEY_INDEXES; i++) {
         key_filter_init(&opened->keys[i].filter, store_sizes.run_keys);
@@ -296,6 +300,7 @@ void store_close(struct store *store)
         mdb_env_close(store->env);
     }
     store_cache_clear(store);
+    limit_copies_deinit(&store->limits);
     store_news_deinit(store);
     for (int i = 0; i < KEY_INDEXES; i++) {
         key_filter_deinit(&store->keys[i].filter);
@@ -356,7 +361,7 @@ enum status store_write_commit(struct store *store, const struct position *posit
     MDB_txn *committed = txn->txn;
     txn->txn = NULL;
     const int result = IN_LMDB(mdb_txn_commit(committed));
-    if (result != MDB_SUCCESS) {
+    if (result != MDB_SUCCESS && !MUTANT("copies-outlive-failed-commit")) {
         store_cache_clear(store);
         keys_forget(store);
     }

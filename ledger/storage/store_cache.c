@@ -70,6 +70,7 @@ void store_cache_clear(struct store *store)
     memset(store->users, 0, sizeof(store->users));
     free(store->credits);
     store->credits = NULL;
+    limit_copies_clear(&store->limits);
 }
 
 static struct text row_of(const struct held_account *held)

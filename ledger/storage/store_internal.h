@@ -6,6 +6,7 @@
 
 #include "base/system/memory.h"
 #include "ledger/storage/cache.h"
+#include "ledger/storage/limits/limit_copies.h"
 #include "ledger/storage/map.h"
 #include "ledger/storage/store.h"
 #include "ledger/storage/store_changes.h"
@@ -67,6 +68,7 @@ struct store {
     uint32_t unindexed_count;
     struct user users[USERS_DECODED_MAX]; /* likewise, by their numbers' rest; number 0: none */
     struct credits_copy *credits; /* NULL, or CREDITS_COPIES slots for the write transaction */
+    struct limit_copies limits;
     uint64_t rows_put[STORE_TABLE_COUNT]; /* by the write transaction */
     /* What it has of users and keys, for other threads (store_news.c). */
     pthread_mutex_t news_lock;

@@ -25,7 +25,11 @@ enum {
     CHANGES_ACCOUNTS_MIN = 64 * 1024,
     CHANGES_BLOCK_BYTES = 4076, /* with its checksum, one overflow page */
     CHANGES_ACCOUNTS_PER_BLOCK = 24,
-    CHANGES_SLICE_BLOCKS = 512
+    CHANGES_SLICE_BLOCKS = 512,
+
+    /* With their maps, the copies of counters take 20 MiB, and those of the other tables 4 MiB. */
+    COUNTER_COPIES = 128 * 1024 - 1,
+    LIMIT_COPIES = 2048 - 1
 };
 
 struct store_sizes {
@@ -37,6 +41,8 @@ struct store_sizes {
     uint32_t change_block_bytes; /* at most CHANGES_BLOCK_BYTES; a block has at least one row */
     uint32_t accounts_per_block; /* the change log may have one block for so many accounts */
     uint32_t slice_blocks;       /* a slice with more blocks is folded */
+    uint32_t counter_copies;     /* that the write transaction keeps; at least 1 */
+    uint32_t limit_copies;       /* the same for each of rules, mandates and their lists */
     bool all_ids_in_runs;        /* no id goes to the ordered run */
 };
 

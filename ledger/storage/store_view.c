@@ -86,6 +86,21 @@ static enum status credits_get(struct store_txn *txn, uint64_t main, struct text
     return status;
 }
 
+static enum status limit_get(struct store_txn *txn, enum table table, struct text key, void *value)
+{
+    struct limit_copies *copies = &txn->store->limits;
+    const bool is_write = txn == &txn->store->write;
+    enum status status = STATUS_OK;
+    if (is_write && limit_copies_get(copies, table, key, value, &status)) {
+        return status;
+    }
+    status = row_get(txn, table, key, value);
+    if (is_write && (status == STATUS_OK || status == STATUS_NOT_FOUND)) {
+        limit_copies_keep(copies, table, key, status == STATUS_OK ? value : NULL);
+    }
+    return status;
+}
+
 enum status store_value(struct store_txn *txn, enum table table, struct text key, void *value)
 {
     const uint64_t number = key.size == sizeof(number) ? get_u64((const uint8_t *)key.data) : 0;
@@ -95,6 +110,7 @@ enum status store_value(struct store_txn *txn, enum table table, struct text key
            : table == TABLE_CREDITS        ? credits_get(txn, number, value)
            : table == TABLE_CURRENCIES     ? store_currency(txn, (uint32_t)number, value)
            : table == TABLE_CURRENCY_CODES ? store_currency_number(txn, key, value)
+           : table_is_copied(table)        ? limit_get(txn, table, key, value)
                                            : row_get(txn, table, key, value);
 }
 
@@ -135,8 +151,13 @@ static enum status row_put(struct store_txn *txn, enum table table, struct text 
     }
     const bool at_end = is_new || (kind->once && kind->key == KEY_DENSE);
     const unsigned flags = at_end ? MDB_APPEND : kind->once ? MDB_NOOVERWRITE : 0;
-    return store_put(txn, table, store_text_value(key), row,
-                     MUTANT("ids-forgotten") && table == TABLE_PAYMENT_IDS ? 0 : flags);
+    const enum status status =
+        store_put(txn, table, store_text_value(key), row,
+                  MUTANT("ids-forgotten") && table == TABLE_PAYMENT_IDS ? 0 : flags);
+    if (table_is_copied(table) && status == STATUS_OK) {
+        limit_copies_written(&txn->store->limits, table, key, row);
+    }
+    return status;
 }
 
 static void store_view_put(struct view *view, enum table table, struct text key, const void *value)
@@ -200,7 +221,14 @@ static uint32_t store_view_account_currency(struct view *view, uint64_t number)
                : 0;
 }
 
+static struct rules *store_view_rules_copy(struct view *view)
+{
+    struct store_txn *txn = txn_of(view);
+    return txn == &txn->store->write ? &txn->store->limits.rules : NULL;
+}
+
 static const struct view_functions store_view_functions = {.get = store_view_get,
+                                                           .rules_copy = store_view_rules_copy,
                                                            .put = store_view_put,
                                                            .erase = store_view_erase,
                                                            .delete = store_view_delete,

@@ -55,6 +55,8 @@ static void tune_store(uint64_t seed)
                                  .accounts_per_block = 1,
                                  .slice_blocks = (uint32_t)dice_between(&dice, 1, 12),
                                  .all_ids_in_runs = dice_chance(&dice, 60)};
+        store_sizes.counter_copies = (uint32_t)dice_between(&dice, 1, 8);
+        store_sizes.limit_copies = (uint32_t)dice_between(&dice, 1, 4);
     }
 }
 

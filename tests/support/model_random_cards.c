@@ -390,6 +390,11 @@ static struct model_command rate_draw(struct model_world *world)
     return command;
 }
 
+struct model_command model_random_card_limit(struct model_world *world)
+{
+    return model_one_in(world, 2) ? limit_draw(world) : limit_update_draw(world);
+}
+
 struct model_command model_random_card_change(struct model_world *world)
 {
     if (world->model.level >= 6 && model_one_in(world, 4)) {

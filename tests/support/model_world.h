@@ -112,6 +112,8 @@ struct model_command model_random_rule(struct model_world *world);
 enum { MODEL_CARD_USERS = 6 };
 struct model_command model_card_user(int user);
 struct model_command model_random_card_payment(struct model_world *world);
+/* Creates, updates or ends a mandate or a rule. */
+struct model_command model_random_card_limit(struct model_world *world);
 /* Of an account, a mandate or a rule. */
 struct model_command model_random_card_change(struct model_world *world);
 struct model_command model_random_card_period(struct model_world *world);

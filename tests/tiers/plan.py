@@ -18,7 +18,8 @@ from piece import TOP, Piece, Stage
 # Long random tests, which start in CI. Those that tests/seeds.txt names run there with its seeds.
 LONG_UNITS = ("model", "scrub", "scrub_old_rows", "scrub_random", "store_keys")
 # Only the release tier runs these under a sanitizer.
-UNSANITIZED_UNITS = (*LONG_UNITS, "model_cards", "store_changes", "level", "approval", "trail")
+UNSANITIZED_UNITS = (*LONG_UNITS, "model_cards", "model_limits", "store_changes", "level",
+                     "approval", "trail")
 TOPIC_BORDERS = ("", "dj", "missing_", "ro", "~")  # they balance the two lanes of cluster tests
 CI_WALKS = 8  # the newest of the fixed seeds
 UNIT_LINES = lines("*.c", "tests/unit")
