@@ -33,12 +33,9 @@ void item_identify(struct item *item, const struct command *command)
 static void resolve_new(struct view *view, int64_t time_ns, struct command *command)
 {
     if (command->kind == COMMAND_PAYMENT && payment_follows(&command->payment)) {
-        /* Its sender will see its record: that must not have the legs of what he does not see. */
         struct user room;
         const struct user *viewer = sight_viewer_find(view, command->sender.user, &room);
-        if (!sight_hides(view, viewer, &command->payment.original)) {
-            original_resolve(view, &command->payment, time_ns);
-        }
+        original_resolve(view, viewer, &command->payment, time_ns);
         if (command->payment.use_expiring) {
             spending_cost_note(view, &command->payment, time_ns);
         }

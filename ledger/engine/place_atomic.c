@@ -49,7 +49,10 @@ static void trial_add(struct ledger *ledger, const struct execution *execution,
     ledger_refuse(view, execution, seq, command, form, CODE_BATCH_ABORTED, &decision);
     state_payment_id_put(view, &payment->id, seq);
     if (!survey->executes && payment_follows(payment) && payment->has_legs) {
-        original_follow(view, payment, &decision); /* for "all left" */
+        struct original original;
+        u128 held[LEGS_MAX];
+        original_recall(view, payment, &original, held);
+        original_follow(view, payment, &original, &decision); /* for "all left" */
     }
 }
 

@@ -54,7 +54,8 @@ struct plan {
     u128 held[LEGS_MAX];
     struct account accounts[2 * LEGS_MAX];
     struct currency currencies[LEGS_MAX];
-    struct covers mandates; /* by which the payer pays */
+    struct covers mandates;   /* by which the payer pays */
+    struct original original; /* of a payment that follows one, as it was before that payment */
 };
 
 /* Forgets the copies. The plan is large: only what says that it is empty is set. */

@@ -128,12 +128,13 @@ static bool payment_at(struct view *view, uint64_t seq, struct payment_seen *see
         view_fail(view, STATUS_CORRUPT);
         return false;
     }
-    *seen = (struct payment_seen){.seq = seq,
-                                  .now_seq = seq,
-                                  .code = decision.code,
-                                  .time_ns = decision.time_ns,
-                                  .command = form,
-                                  .erased = decision.metadata_form == METADATA_ERASED};
+    seen->seq = seen->now_seq = seq;
+    seen->code = decision.code;
+    seen->time_ns = decision.time_ns;
+    seen->command = form;
+    seen->erased = decision.metadata_form == METADATA_ERASED;
+    seen->rules_count = 0;
+    covers_copy(&seen->counted, &decision.counted);
     if (!payment_waited(decision.wait.status)) {
         return true;
     }

@@ -9,17 +9,6 @@
 #include "ledger/model/view.h"
 #include "ledger/model/wait.h"
 
-/* A payment that has its outcome: what later requests with the same id are compared with. */
-struct payment_seen {
-    uint64_t seq;
-    uint64_t now_seq; /* of the step that ended its wait for approval; else the same */
-    enum code code;   /* now; CODE_APPROVAL_NEEDED while it waits */
-    int64_t time_ns;
-    struct text command;  /* entry form, borrowed until the next call on the view */
-    bool erased;          /* the metadata in `command` */
-    uint32_t rules_count; /* that made it wait for approval */
-};
-
 /* What others took of a payment afterwards (ledger/rules/original.h). */
 struct followed {
     enum payment_status
@@ -89,11 +78,44 @@ static inline uint64_t leg_bit(uint32_t leg)
     return (uint64_t)1 << leg;
 }
 
+static inline void covers_copy(struct covers *to, const struct covers *from)
+{
+    to->count = from->count;
+    memcpy(to->list, from->list, from->count * sizeof(from->list[0]));
+}
+
 static inline void covers_add(struct covers *covers, uint64_t seq, uint64_t legs)
 {
     assert(covers->count < COVERS_MAX && legs != 0);
     covers->list[covers->count++] = (struct cover){.seq = seq, .legs = legs};
 }
+
+/* A payment that has its outcome: what later requests with the same id are compared with. */
+struct payment_seen {
+    uint64_t seq;
+    uint64_t now_seq; /* of the step that ended its wait for approval; else the same */
+    enum code code;   /* now; CODE_APPROVAL_NEEDED while it waits */
+    int64_t time_ns;
+    struct text command;   /* entry form, borrowed until the next call on the view */
+    bool erased;           /* the metadata in `command` */
+    uint32_t rules_count;  /* that made it wait for approval */
+    struct covers counted; /* as in its first record */
+};
+
+/* The payment that another one follows (ledger/rules/original.h). It must not be copied. */
+struct original {
+    uint64_t seq;
+    enum code code; /* what became of it */
+    int64_t time_ns;
+    struct command command; /* its texts are not valid */
+    struct covers counted;
+    struct followed followed;
+    /* Of a refund: the hold whose captures it draws on, which may be the original. NULL: none. */
+    struct followed *hold;
+    uint64_t hold_seq;
+    struct followed hold_room;
+    bool is_over; /* of a forced capture: the hold has ended, so that nothing is left of it */
+};
 
 /* How a record stores its metadata. The values are flags of the record's third byte. */
 enum metadata_form {

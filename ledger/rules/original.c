@@ -10,19 +10,7 @@
 #include "ledger/model/level.h"
 #include "ledger/rules/cards/total.h"
 #include "ledger/rules/hold.h"
-
-struct original {
-    uint64_t seq;
-    enum code code; /* what became of it */
-    int64_t time_ns;
-    struct command command;
-    struct followed followed;
-    /* Of a refund: the hold whose captures it draws on, which may be the original. NULL: none. */
-    struct followed *hold;
-    uint64_t hold_seq;
-    struct followed hold_room;
-    bool is_over; /* of a forced capture: the hold has ended, so that nothing is left of it */
-};
+#include "ledger/rules/sight.h"
 
 /* The hold is consulted at every level, so that `all_captures` is right for older holds too. */
 static void hold_find(struct view *view, const struct payment *payment, struct original *original)
@@ -65,6 +53,7 @@ static bool original_find(struct view *view, const struct payment *payment,
     original->code =
         seen.code == CODE_APPROVAL_NEEDED && MUTANT("pending-is-followed") ? CODE_OK : seen.code;
     original->time_ns = seen.time_ns;
+    covers_copy(&original->counted, &seen.counted);
     struct payment *first = &original->command.payment;
     state_followed(view, seen.now_seq, first->legs_count, &original->followed);
     if (original->code != CODE_OK && (first->decided || (first->use_expiring && first->divided))) {
@@ -76,6 +65,18 @@ static bool original_find(struct view *view, const struct payment *payment,
                         !MUTANT("ended-hold-still-pays");
     hold_find(view, payment, original);
     return view->error == STATUS_OK;
+}
+
+/*
+ * The same, if the viewer may see it. The command that was just read usually shows that. A refused
+ * one is read again, because it can have borrowed names.
+ */
+static bool original_find_visible(struct view *view, const struct user *viewer,
+                                  const struct payment *payment, struct original *original)
+{
+    return original_find(view, payment, original) &&
+           ((original->code == CODE_OK && sight_takes_part(view, viewer, &original->command)) ||
+            !sight_hides(view, viewer, &payment->original));
 }
 
 /* Payments and captures are refunded. Holds are captured, released, raised, lowered, or refunded
@@ -139,11 +140,12 @@ static u128 shares_find(struct view *view, const struct payment *payment,
     return total_divide(view, payment, first, left, time_ns, shares);
 }
 
-void original_resolve(struct view *view, struct payment *payment, int64_t time_ns)
+void original_resolve(struct view *view, const struct user *viewer, struct payment *payment,
+                      int64_t time_ns)
 {
     struct original original;
     assert(payment_follows(payment) && !payment->has_legs);
-    if (!original_find(view, payment, &original)) {
+    if (!original_find_visible(view, viewer, payment, &original)) {
         return;
     }
     const struct payment *first = &original.command.payment;
@@ -342,22 +344,21 @@ static void held_fill(const struct payment *payment, const struct original *orig
     }
 }
 
-bool original_allows(struct view *view, const struct payment *payment, struct decision *decision,
-                     u128 held[LEGS_MAX])
+bool original_allows(struct view *view, const struct user *viewer, const struct payment *payment,
+                     struct decision *decision, struct original *original, u128 held[LEGS_MAX])
 {
-    struct original original;
     const enum field field = payment_kind_field(payment);
-    if (!original_find(view, payment, &original)) {
+    if (!original_find_visible(view, viewer, payment, original)) {
         return refuse(decision, CODE_PAYMENT_NOT_FOUND, field);
     }
-    const struct payment *first = &original.command.payment;
-    if (original.code == CODE_OK && payment->all_captures && first->kind != KIND_HOLD) {
+    const struct payment *first = &original->command.payment;
+    if (original->code == CODE_OK && payment->all_captures && first->kind != KIND_HOLD) {
         return refuse(decision, CODE_ORIGINAL_DIFFERS, FIELD_ALL_CAPTURES);
     }
-    if (original.code != CODE_OK || !is_of_kind(payment, first)) {
+    if (original->code != CODE_OK || !is_of_kind(payment, first)) {
         /* Who names a hold to be refunded means its capture. */
-        if (original.followed.status == PAYMENT_CAPTURED || original.followed.capture_seq != 0) {
-            name_ender(view, &original.followed, decision);
+        if (original->followed.status == PAYMENT_CAPTURED || original->followed.capture_seq != 0) {
+            name_ender(view, &original->followed, decision);
         }
         return refuse(decision, CODE_ORIGINAL_DIFFERS, field);
     }
@@ -365,32 +366,32 @@ bool original_allows(struct view *view, const struct payment *payment, struct de
         return refuse(decision, CODE_ORIGINAL_DIFFERS, FIELD_AMOUNTS);
     }
     if (!payment->has_amounts && view_level(view) >= LEVEL_LEADER_CHECKED &&
-        !amounts_are_implied(payment, &original)) {
+        !amounts_are_implied(payment, original)) {
         return refuse(decision, CODE_INTERNAL, FIELD_NONE);
     }
     if (payment->kind != KIND_REFUND && !payment_is_forced_capture(payment) &&
         !(payment->force && MUTANT("forced-raise-revives")) &&
-        !is_still_held(view, payment, &original, decision)) {
+        !is_still_held(view, payment, original, decision)) {
         return false;
     }
-    held_fill(payment, &original, held);
-    const bool fits = amounts_fit(view, payment, &original, decision);
+    held_fill(payment, original, held);
+    const bool fits = amounts_fit(view, payment, original, decision);
     if (!fits && decision->code == CODE_EXCEEDS_ORIGINAL && payment->all_captures &&
-        original.followed.status != PAYMENT_CAPTURED && original.followed.capture_seq == 0) {
+        original->followed.status != PAYMENT_CAPTURED && original->followed.capture_seq == 0) {
         decision->field = FIELD_ALL_CAPTURES;
     }
     return fits;
 }
 
-void original_recall(struct view *view, const struct payment *payment, u128 held[LEGS_MAX])
+void original_recall(struct view *view, const struct payment *payment, struct original *original,
+                     u128 held[LEGS_MAX])
 {
-    struct original original;
-    if (!original_find(view, payment, &original) ||
-        original.command.payment.legs_count != payment->legs_count) {
+    if (!original_find(view, payment, original) ||
+        original->command.payment.legs_count != payment->legs_count) {
         view_fail(view, STATUS_CORRUPT); /* it was there when this was decided */
         return;
     }
-    held_fill(payment, &original, held);
+    held_fill(payment, original, held);
 }
 
 /* An extension never shortens a hold, and ends at most HOLD_SECONDS_MAX after it was made. */
@@ -477,18 +478,17 @@ static void hold_refund(struct followed *hold, const struct payment *refund, boo
     }
 }
 
-void original_follow(struct view *view, const struct payment *payment, struct decision *decision)
+void original_follow(struct view *view, const struct payment *payment, struct original *original,
+                     struct decision *decision)
 {
-    struct original original;
     assert(payment->has_legs);
-    if (!original_find(view, payment, &original)) {
-        view_fail(view, STATUS_CORRUPT);
+    if (view->error != STATUS_OK) {
         return;
     }
-    struct followed *followed = &original.followed;
+    struct followed *followed = &original->followed;
     const bool pending = decision->wait.status == PAYMENT_PENDING;
-    if (original.hold != NULL) {
-        hold_refund(original.hold, payment, pending);
+    if (original->hold != NULL) {
+        hold_refund(original->hold, payment, pending);
     }
     decision->follower_before = followed->newest_seq;
     followed->newest_seq = decision->seq;
@@ -498,20 +498,20 @@ void original_follow(struct view *view, const struct payment *payment, struct de
         /* Before an atomic batch is judged its refunds may add up to more than there is. */
         const u128 amount = payment_releases(payment) ? 0 : payment->legs[i].amount;
         const u128 taken = followed->taken[i] + amount;
-        if (payment_is_forced_capture(payment) && amount > amount_left(&original, i)) {
-            followed->excess[i] += amount - amount_left(&original, i);
+        if (payment_is_forced_capture(payment) && amount > amount_left(original, i)) {
+            followed->excess[i] += amount - amount_left(original, i);
         }
         followed->taken[i] = taken < STORED_AMOUNT_LIMIT ? taken : STORED_AMOUNT_LIMIT - 1;
         followed->pending[i] += pending ? amount : 0;
     }
     if (payment->kind == KIND_RAISE) {
-        hold_raise(view, payment, &original, decision);
+        hold_raise(view, payment, original, decision);
     } else if (payment->kind == KIND_LOWER) {
-        hold_lower(payment, &original, decision->seq);
+        hold_lower(payment, original, decision->seq);
     } else if (payment->kind != KIND_REFUND) {
-        hold_take(view, payment, &original, decision->seq);
+        hold_take(view, payment, original, decision->seq);
     }
-    original_put(view, &original, decision->seq);
+    original_put(view, original, decision->seq);
 }
 
 /* False if less is pending than the refund has. */
@@ -561,7 +561,7 @@ void original_end(struct view *view, uint64_t seq, struct command *end)
     *payment = (struct payment){.kind = KIND_END};
     if (state_payment_id(view, seq, &payment->id)) {
         payment->original = payment->id;
-        original_resolve(view, payment, 0); /* only a total depends on the time */
+        original_resolve(view, NULL, payment, 0); /* only a total depends on the time */
     }
     if (!payment->has_legs) {
         view_fail(view, STATUS_CORRUPT); /* a row of table due led here */

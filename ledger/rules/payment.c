@@ -355,7 +355,7 @@ static bool add_up_recorded(struct view *view, const struct payment *payment, st
     }
     load_currencies(view, payment, plan);
     if (payment_follows(payment)) {
-        original_recall(view, payment, plan->held);
+        original_recall(view, payment, &plan->original, plan->held);
     }
     if (view->error == STATUS_OK &&
         (payment_holds(payment) || payment_waited(decision->wait.status))) {
@@ -460,12 +460,8 @@ static enum code decide_new(struct view *view, const struct command *command, st
                             struct decision *decision)
 {
     const struct payment *payment = &command->payment;
-    if (payment_follows(payment) &&
-        sight_hides(view, sight_viewer(plan->payer), &payment->original)) {
-        refuse(decision, CODE_PAYMENT_NOT_FOUND, payment_kind_field(payment), 0);
-        return decision->code;
-    }
-    if (payment_follows(payment) && !original_allows(view, payment, decision, plan->held)) {
+    if (payment_follows(payment) && !original_allows(view, sight_viewer(plan->payer), payment,
+                                                     decision, &plan->original, plan->held)) {
         return decision->code;
     }
     assert(payment->legs_count > 0 && payment->legs_count <= LEGS_MAX);
@@ -537,7 +533,7 @@ static void limits_effect(struct view *view, const struct payment *payment, cons
         excess_count(view, payment, plan->held, decision);
     }
     if (payment_ends_hold(payment) || payment->kind == KIND_LOWER) {
-        restore_limits(view, payment, plan->held, decision);
+        restore_limits(view, payment, &plan->original, plan->held, decision);
     } else if (decision->counted.count > 0 && payment->kind != KIND_CAPTURE) {
         limits_count(view, payment, decision);
     }
@@ -584,7 +580,7 @@ void payment_create_effect(struct view *view, const struct command *command,
         state_reference_put(view, payment->reference, decision->seq);
     }
     if (payment_follows(payment)) {
-        original_follow(view, payment, decision);
+        original_follow(view, payment, &plan->original, decision);
     } else if (payment->kind == KIND_HOLD) {
         state_due_put(view, hold_ends_ns(payment, decision->time_ns), decision->seq);
     }

@@ -113,18 +113,19 @@ static void counters_lower(struct restoring *restoring, const struct rule *rule,
     }
 }
 
-/* Notes that the legs of `freed` return to the mandates and rules that counted them in `then`. */
-static void covers_restore(struct restoring *restoring, const struct decision *then,
-                           const struct payment *freed)
+/* Notes that the legs of `freed` return to the mandates and rules that counted them at `then_ns`.
+ */
+static void covers_restore(struct restoring *restoring, const struct covers *counted,
+                           int64_t then_ns, const struct payment *freed)
 {
     const int64_t now_ns = restoring->decision->time_ns;
-    const int64_t counted_ns = MUTANT("restores-into-later-period") ? now_ns : then->time_ns;
+    const int64_t counted_ns = MUTANT("restores-into-later-period") ? now_ns : then_ns;
     const uint64_t moving = legs_moving(freed);
-    for (uint32_t i = 0; i < then->counted.count; i++) {
-        const uint64_t legs = then->counted.list[i].legs & moving;
+    for (uint32_t i = 0; i < counted->count; i++) {
+        const uint64_t legs = counted->list[i].legs & moving;
         struct limit limit;
-        if (legs != 0 && limit_find(restoring, then->counted.list[i].seq, &limit) &&
-            limit.restores && now_ns < period_resets_ns(limit.per, counted_ns)) {
+        if (legs != 0 && limit_find(restoring, counted->list[i].seq, &limit) && limit.restores &&
+            now_ns < period_resets_ns(limit.per, counted_ns)) {
             cover_add(restoring, &limit, freed, legs);
         }
     }
@@ -159,7 +160,7 @@ static u128 take(u128 *from, u128 wanted)
 }
 
 /*
- * Takes from `rest` what the hold or raise at seq still reserves, and restores that. Returns the
+ * Takes from `rest` what a raise at seq still reserves, and restores that. Returns the
  * seq of the hold's follower before this one, or 0.
  */
 static uint64_t record_restore(struct restoring *restoring, uint64_t seq, u128 rest[LEGS_MAX])
@@ -184,7 +185,7 @@ static uint64_t record_restore(struct restoring *restoring, uint64_t seq, u128 r
         reserved -= take(&restoring->lowered[i], reserved);
         freed->legs[i].amount = take(&rest[i], reserved);
     }
-    covers_restore(restoring, &then, freed);
+    covers_restore(restoring, &then.counted, then.time_ns, freed);
     return then.follower_before;
 }
 
@@ -243,19 +244,17 @@ bool restore_is_long(struct view *view, const struct uuid *hold)
     return false;
 }
 
-void restore_limits(struct view *view, const struct payment *payment, const u128 held[LEGS_MAX],
-                    struct decision *decision)
+void restore_limits(struct view *view, const struct payment *payment, const struct original *hold,
+                    const u128 held[LEGS_MAX], struct decision *decision)
 {
-    uint64_t hold_seq = 0;
     assert(payment_ends_hold(payment) || payment->kind == KIND_LOWER);
     if (!payment->force) {
         decision->counted.count = 0; /* a rebuild passes in what it will find here again */
     }
-    if ((view->count[TABLE_RULES] | view->count[TABLE_MANDATES]) == 0 ||
-        !state_payment_seq(view, &payment->original, &hold_seq)) {
+    if ((view->count[TABLE_RULES] | view->count[TABLE_MANDATES]) == 0) {
         return;
     }
-    struct followed followed;
+    const struct followed *followed = &hold->followed;
     u128 lowered[LEGS_MAX] = {0};
     u128 amounts[COVERS_MAX][LEGS_MAX]; /* not zeroed: it is large */
     struct restoring restoring = {.view = view,
@@ -264,17 +263,16 @@ void restore_limits(struct view *view, const struct payment *payment, const u128
                                   .lowered = lowered,
                                   .amounts = amounts};
     u128 of_raises[LEGS_MAX] = {0};
-    u128 of_hold[LEGS_MAX] = {0};
-    state_followed(view, hold_seq, payment->legs_count, &followed);
+    struct payment of_hold; /* only its amounts */
+    of_hold.legs_count = payment->legs_count;
     restoring.mandates_count = mandates_counted(view, &decision->counted);
     for (uint32_t i = 0; i < payment->legs_count; i++) {
-        of_hold[i] = amount_freed(payment, held, i);
-        of_raises[i] = take(&of_hold[i], followed.raised[i] - followed.lowered_raises[i]);
+        u128 freed = amount_freed(payment, held, i);
+        of_raises[i] = take(&freed, followed->raised[i] - followed->lowered_raises[i]);
+        of_hold.legs[i].amount = take(&freed, hold->command.payment.legs[i].amount);
     }
-    if (!is_nothing(of_hold, payment->legs_count)) {
-        (void)record_restore(&restoring, hold_seq, of_hold);
-    }
-    uint64_t seq = walk_start(&followed);
+    covers_restore(&restoring, &hold->counted, hold->time_ns, &of_hold);
+    uint64_t seq = walk_start(followed);
     for (uint32_t i = 0;
          i < RESTORE_RECORDS_MAX && seq != 0 && !is_nothing(of_raises, payment->legs_count); i++) {
         seq = record_restore(&restoring, seq, of_raises);
@@ -292,7 +290,7 @@ void restore_unapproved(struct view *view, const struct payment *step, struct de
     assert(payment_turned_down(decision->wait.status));
     decision->counted.count = 0; /* as in restore_limits */
     if (state_record(view, decision->wait.first_seq, &then, &form)) {
-        covers_restore(&restoring, &then, step);
+        covers_restore(&restoring, &then.counted, then.time_ns, step);
         restoring_finish(&restoring, step);
     }
 }

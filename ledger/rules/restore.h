@@ -16,8 +16,8 @@
  * the payment. It reads at most RESTORE_RECORDS_MAX records besides the hold's, and restores at
  * most IN_FORCE_MAX mandates. The rest stays counted.
  */
-void restore_limits(struct view *view, const struct payment *payment, const u128 held[LEGS_MAX],
-                    struct decision *decision);
+void restore_limits(struct view *view, const struct payment *payment, const struct original *hold,
+                    const u128 held[LEGS_MAX], struct decision *decision);
 
 /*
  * Could restore_limits look back far for a payment that follows this hold now? It reads at most

@@ -75,6 +75,12 @@ static bool takes_part(struct view *view, const struct user *viewer, const struc
     return found || (payment_waited(wait->status) && waits_for(view, viewer, wait));
 }
 
+bool sight_takes_part(struct view *view, const struct user *viewer, const struct command *payment)
+{
+    static const struct wait none;
+    return viewer == NULL || takes_part(view, viewer, payment, &none);
+}
+
 static bool record_find(struct view *view, uint64_t seq, struct record *record,
                         struct command *command)
 {

@@ -42,6 +42,8 @@ bool sight_can_judge(struct view *view, const struct command *command,
                      const struct decision *decision);
 /* As sight_record, by a seq that there is. */
 enum sight sight_seq(struct view *view, const struct user *viewer, uint64_t seq);
+/* Did the user send this recorded payment, or does it name one of the user's accounts? */
+bool sight_takes_part(struct view *view, const struct user *viewer, const struct command *payment);
 /* Is there a payment with this id that he does not see? */
 bool sight_hides(struct view *view, const struct user *viewer, const struct uuid *id);
 
