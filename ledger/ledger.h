@@ -190,7 +190,7 @@ void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct
 
 /*
  * Verifies submitted requests in their order until they are used up or the entry is full. After an
- * entry that excess work has filled, the small requests of other clients go first (a *turn*).
+ * entry that extra cost has filled, the small requests of other clients go first (a *turn*).
  * now_ns: the leader's clock; the entry's time is max(now_ns, last time + 1).
  * *entry is NULL where nothing waits, or where ENTRIES_IN_FLIGHT_MAX entries, or as many accounts
  * as the overlay may hold, are in flight: call again after an apply. Requests refused whole

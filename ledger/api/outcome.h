@@ -33,6 +33,9 @@ struct outcome_limit {
     uint8_t scale; /* of its currency */
 };
 
+/* The field of an item that is `overloaded` only because an earlier item of its batch was. */
+#define FIELD_OF_EARLIER_ITEM FIELD_ID
+
 struct outcome {
     enum code code; /* CODE_OK: posted, created, opened */
     enum command_kind kind;

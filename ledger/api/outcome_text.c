@@ -407,7 +407,7 @@ void outcome_message(const struct outcome *outcome, struct buffer *out)
         leg_message(outcome, out);
     } else if (outcome->code == CODE_OVERLOADED && outcome->field != FIELD_NONE) {
         write_format(out,
-                     outcome->field == FIELD_ID
+                     outcome->field == FIELD_OF_EARLIER_ITEM
                          ? "an earlier item of this batch was overloaded; retry both later"
                          : "this user has used up its budget for work on long holds; retry later");
     } else if (outcome->status == PAYMENT_LAPSED) {

@@ -47,12 +47,12 @@ struct item {
 struct pending {
     struct list node;
     struct ledger_entry entry;
-    uint64_t tag;        /* in the overlay */
-    uint32_t count;      /* commands in the entry */
-    uint32_t cost;       /* of these and of replays */
-    uint32_t ends_cost;  /* the part of `cost` that is expiries */
-    uint32_t excess;     /* the part of `cost` that is work beyond the usual (work.c) */
-    uint32_t excess_max; /* from here on, a batch continues in a later entry */
+    uint64_t tag;            /* in the overlay */
+    uint32_t count;          /* commands in the entry */
+    uint32_t cost;           /* of these and of replays */
+    uint32_t ends_cost;      /* the part of `cost` that is expiries */
+    uint32_t extra_cost;     /* the part of `cost` that is work beyond the usual (work.c) */
+    uint32_t extra_cost_max; /* from here on, a batch continues in a later entry */
     struct item *items;
     uint32_t items_count;
     uint32_t items_capacity;
@@ -122,7 +122,7 @@ struct ledger {
     uint64_t waiting_bulk; /* that part of it which is in requests of more than an entry */
     uint32_t wide_legs;    /* of WIDE_LEGS_BURST that were used up at wide_ns */
     int64_t wide_ns;
-    bool turn_is_due;        /* excess work has filled the last entry */
+    bool turn_is_due;        /* extra cost has filled the last entry */
     struct budgets *budgets; /* `own_budgets`; in a simulator, those of its ledger */
     struct budgets own_budgets;
     struct list in_flight; /* pending entries, oldest first */

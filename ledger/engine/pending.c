@@ -33,8 +33,8 @@ struct pending *pending_take(struct ledger *ledger)
     pending->count = 0;
     pending->cost = 0;
     pending->ends_cost = 0;
-    pending->excess = 0;
-    pending->excess_max = ENTRY_EXCESS_ENOUGH;
+    pending->extra_cost = 0;
+    pending->extra_cost_max = ENTRY_EXTRA_COST_ENOUGH;
     return pending;
 }
 

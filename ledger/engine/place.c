@@ -105,7 +105,7 @@ static enum place append_new(struct ledger *ledger, struct pending *pending,
     if (code != CODE_OK || request->long_holds.put_off || !wide_take(ledger, wide_legs(command))) {
         item_refuse(item, command, CODE_OVERLOADED, FIELD_NONE, 0);
         item->field = code != CODE_OK               ? payment_kind_field(&command->payment)
-                      : request->long_holds.put_off ? FIELD_ID
+                      : request->long_holds.put_off ? FIELD_OF_EARLIER_ITEM
                                                     : FIELD_NONE;
         return PLACE_DONE;
     }
@@ -130,8 +130,8 @@ static enum place place_command(struct ledger *ledger, struct pending *pending,
                                 const struct execution *execution, struct ledger_request *request)
 {
     if (pending->items_count == ENTRY_COMMANDS_MAX ||
-        pending->cost - pending->excess >= ENTRY_COMMANDS_MAX ||
-        pending->excess >= pending->excess_max) {
+        pending->cost - pending->extra_cost >= ENTRY_COMMANDS_MAX ||
+        pending->extra_cost >= pending->extra_cost_max) {
         return PLACE_FULL;
     }
     const uint64_t rows_before = ledger->overlay.view.rows_read;

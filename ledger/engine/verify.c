@@ -238,7 +238,7 @@ struct uuid entry_id_make(const struct ledger *ledger)
 static bool has_room(const struct pending *pending)
 {
     return pending->items_count < ENTRY_COMMANDS_ENOUGH && pending->cost < ENTRY_COMMANDS_ENOUGH &&
-           pending->excess < ENTRY_EXCESS_ENOUGH;
+           pending->extra_cost < ENTRY_EXTRA_COST_ENOUGH;
 }
 
 /* Places what fits of a waiting request. A request that is placed whole or refused waits no more.
@@ -268,7 +268,7 @@ static enum place waiting_place(struct ledger *ledger, struct pending *pending,
 
 /*
  * Lets barriers and the small requests of other clients overtake the first request. A client stops
- * at its first request that stays, or after a cost of FAIR_ROUND_COST. The excess of all together
+ * at its first request that stays, or after a cost of FAIR_ROUND_COST. The extra cost of all
  * does not end the turn, or costly clients would keep it from the others. False: it failed.
  */
 static bool turn_fill(struct ledger *ledger, struct pending *pending,
@@ -281,7 +281,7 @@ static bool turn_fill(struct ledger *ledger, struct pending *pending,
     for (struct list *node = ledger->waiting.next->next;
          node != &ledger->waiting && place != PLACE_FAILED &&
          pending->items_count < ENTRY_COMMANDS_ENOUGH &&
-         pending->cost - pending->excess < ENTRY_COMMANDS_ENOUGH;) {
+         pending->cost - pending->extra_cost < ENTRY_COMMANDS_ENOUGH;) {
         struct ledger_request *request = CONTAINER_OF(node, struct ledger_request, node);
         uint32_t *own = &spent[request->client];
         node = node->next;
@@ -289,12 +289,12 @@ static bool turn_fill(struct ledger *ledger, struct pending *pending,
             *own = MUTANT("turn-overtakes-own") ? *own : FAIR_ROUND_COST;
         } else if (*own < FAIR_ROUND_COST || request->mode == REQUEST_BARRIER) {
             const uint32_t before = pending->cost;
-            pending->excess_max = pending->excess + FAIR_ROUND_COST - *own;
+            pending->extra_cost_max = pending->extra_cost + FAIR_ROUND_COST - *own;
             place = waiting_place(ledger, pending, execution, request, answered);
             *own += place == PLACE_FULL ? FAIR_ROUND_COST : pending->cost - before;
         }
     }
-    pending->excess_max = ENTRY_EXCESS_ENOUGH;
+    pending->extra_cost_max = ENTRY_EXTRA_COST_ENOUGH;
     return place != PLACE_FAILED;
 }
 
@@ -332,7 +332,7 @@ static bool fill(struct ledger *ledger, struct pending *pending, const struct ex
         advanced = advanced || place != PLACE_FULL || request->next > next;
     }
     /* If a turn left no room for the first request, the next entry begins with that request. */
-    ledger->turn_is_due = pending->excess >= ENTRY_EXCESS_ENOUGH &&
+    ledger->turn_is_due = pending->extra_cost >= ENTRY_EXTRA_COST_ENOUGH &&
                           (advanced || MUTANT("turns-starve")) && !MUTANT("no-turns");
     ends_look(ledger, place == PLACE_FULL);
     return true;

@@ -1,7 +1,7 @@
 /*
  * The cost of a command is its number of legs, but a small command can read thousands of rows: the
  * records of a long hold, 64 rules, or the legs of the payment that it replays. The leader counts
- * the rows while it decides, and adds the excess to the cost of the entry.
+ * the rows while it decides, and adds those beyond the usual to the cost of the entry.
  */
 #include "ledger/engine/internal.h"
 
@@ -21,10 +21,10 @@ void work_charge(struct pending *pending, const struct ledger_request *request, 
 {
     /* A simulation or a check is decided in one piece. */
     if (rows <= usual_rows || (request != NULL && (request->simulated || request->checked)) ||
-        MUTANT("excess-uncharged")) {
+        MUTANT("extra-cost-uncharged")) {
         return;
     }
-    const uint32_t excess = (uint32_t)((rows - usual_rows) / WORK_ROWS_PER_COST);
-    pending->excess += excess;
-    pending->cost += excess;
+    const uint32_t extra_cost = (uint32_t)((rows - usual_rows) / WORK_ROWS_PER_COST);
+    pending->extra_cost += extra_cost;
+    pending->cost += extra_cost;
 }

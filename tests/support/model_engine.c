@@ -133,7 +133,7 @@ static bool verify(struct model_world *world)
     if (world->flights_count == ENTRIES_IN_FLIGHT_MAX) {
         return false;
     }
-    const bool after_excess = world->leader.ledger->turn_is_due;
+    const bool after_extra_cost = world->leader.ledger->turn_is_due;
     struct ledger_entry *entry = driver_verify(&world->leader);
     if (entry == NULL) {
         return false;
@@ -145,7 +145,7 @@ static bool verify(struct model_world *world)
     flight->data = malloc(flight->size);
     assert_non_null(flight->data);
     memcpy(flight->data, entry->bytes.data, flight->size);
-    model_parts_note(world, flight, after_excess);
+    model_parts_note(world, flight, after_extra_cost);
     world->flights[world->flights_count] = flight;
     world->flights_count++;
     return true;

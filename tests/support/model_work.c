@@ -41,7 +41,7 @@ bool model_is_refused_whole(const struct model_trial *trial)
 
 /* Finds a request that the entry is about to take, and checks what it overtakes. */
 static struct model_trial *trial_take(struct model_world *world,
-                                      const struct ledger_request *request, bool after_excess)
+                                      const struct ledger_request *request, bool after_extra_cost)
 {
     for (uint32_t i = 0; i < world->calls_count; i++) {
         struct model_trial *earlier = world->calls[i];
@@ -49,7 +49,8 @@ static struct model_trial *trial_take(struct model_world *world,
             return earlier;
         }
         if (earlier->placed < earlier->count && !earlier->call->answered) {
-            assert_true(after_excess && request->cost <= FAIR_SMALL_COST && !request->raises_level);
+            assert_true(after_extra_cost && request->cost <= FAIR_SMALL_COST &&
+                        !request->raises_level);
             assert_true(request->count == 0 || request->client != earlier->call->request.client);
             world->overtaken++;
         }
@@ -58,14 +59,14 @@ static struct model_trial *trial_take(struct model_world *world,
     return NULL;
 }
 
-void model_parts_note(struct model_world *world, struct model_flight *flight, bool after_excess)
+void model_parts_note(struct model_world *world, struct model_flight *flight, bool after_extra_cost)
 {
     const struct pending *pending =
         CONTAINER_OF(world->leader.ledger->in_flight.previous, struct pending, node);
     struct model_part *part = NULL;
-    uint64_t usual_cost = pending->cost - pending->excess;
+    uint64_t usual_cost = pending->cost - pending->extra_cost;
     for (uint32_t i = 0; i < world->calls_count; i++) { /* one may have filled an unmade entry */
-        after_excess = after_excess || model_is_refused_whole(world->calls[i]);
+        after_extra_cost = after_extra_cost || model_is_refused_whole(world->calls[i]);
     }
     for (const struct item *item = pending->items; item < pending->items + pending->items_count;
          item++) {
@@ -73,7 +74,7 @@ void model_parts_note(struct model_world *world, struct model_flight *flight, bo
             continue;
         }
         if (part == NULL || &part->trial->call->request != item->request) {
-            struct model_trial *trial = trial_take(world, item->request, after_excess);
+            struct model_trial *trial = trial_take(world, item->request, after_extra_cost);
             assert_true(flight->parts_count < FLIGHT_PARTS_MAX);
             part = &flight->parts[flight->parts_count++];
             *part = (struct model_part){.trial = trial, .from = trial->placed, .to = trial->placed};
@@ -86,7 +87,7 @@ void model_parts_note(struct model_world *world, struct model_flight *flight, bo
             part->trial->placed = ++part->to;
         }
     }
-    flight->rows_charged = usual_cost * USUAL_ROWS_MAX + pending->excess * WORK_ROWS_PER_COST;
+    flight->rows_charged = usual_cost * USUAL_ROWS_MAX + pending->extra_cost * WORK_ROWS_PER_COST;
 }
 
 /* By the definition in docs/reference/limits.md. */

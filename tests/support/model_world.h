@@ -141,7 +141,8 @@ void model_settle(struct model_world *world);
 /* ---- model_work.c -------------------------------------------------------------------------- */
 
 /* Notes the requests of the leader's newest entry in their order, and checks that order. */
-void model_parts_note(struct model_world *world, struct model_flight *flight, bool after_excess);
+void model_parts_note(struct model_world *world, struct model_flight *flight,
+                      bool after_extra_cost);
 /* Runs one of them on the model, and checks each refusal for work. */
 void model_part_run(struct model_world *world, const struct model_part *part,
                     const struct entry_header *header, struct model_outcome *outcomes);

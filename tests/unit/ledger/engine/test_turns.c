@@ -1,4 +1,4 @@
-/* After an entry that excess work has filled, other clients' small requests go first. */
+/* After an entry that extra cost has filled, other clients' small requests go first. */
 #include "ledger/engine/internal.h"
 #include "ledger/model/level.h"
 #include "tests/support/work_rig.h"
@@ -106,7 +106,7 @@ static void batches_of_ordinary_cost_are_neither_cut_nor_overtaken(void **state)
             const struct call *call =
                 submit(1, round < ARRAY_COUNT(kinds) ? REQUEST_INDEPENDENT : REQUEST_ATOMIC, COUNT);
             struct ledger_entry *entry = driver_verify(&driver);
-            assert_int_equal(CONTAINER_OF(entry, struct pending, entry)->excess, 0);
+            assert_int_equal(CONTAINER_OF(entry, struct pending, entry)->extra_cost, 0);
             (void)driver_apply_entry(&driver, entry);
             assert_int_equal(call_code(call, COUNT - 1), CODE_OK);
         }
