@@ -200,6 +200,13 @@ void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct
 enum status MUST_CHECK ledger_verify(struct ledger *ledger, int64_t now_ns,
                                      struct ledger_entry **entry, struct list *answered);
 
+/* What the last ledger_verify did, even if it made no entry. */
+struct ledger_effort {
+    bool has_extra_cost; /* enough to fill an entry */
+    bool has_atomic;     /* a batch, which no bound of an entry can cut */
+};
+struct ledger_effort ledger_effort(const struct ledger *ledger);
+
 /* True while submitted requests wait, or a hold that ends by itself, and
  * ledger_verify may take them now. */
 bool ledger_waiting(const struct ledger *ledger, int64_t now_ns);

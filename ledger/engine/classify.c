@@ -91,6 +91,7 @@ void classify(struct view *view, int64_t time_ns, struct command *command, struc
     const enum code taken =
         row->shown == SHOWN_PAYMENT ? CODE_IDEMPOTENCY_MISMATCH : CODE_ALREADY_EXISTS;
     item->replay = seen.number;
+    item->recorded_legs = command->kind == COMMAND_PAYMENT ? (uint8_t)seen.legs_count : 0;
     item->disposition = difference.field != FIELD_NONE ? ITEM_FIXED : ITEM_REPLAY;
     item->code = difference.field != FIELD_NONE ? taken : seen.code;
     item->field = difference.field;

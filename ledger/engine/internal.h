@@ -28,7 +28,8 @@ struct item {
     enum disposition disposition;
     bool last; /* the request has no command after this one */
     bool short_form;
-    bool plain; /* a payment that follows no other, and is no hold */
+    bool plain;            /* a payment that follows no other, and is no hold */
+    uint8_t recorded_legs; /* of the payment that has its id already */
     enum command_kind kind;
     enum code code; /* FIXED; REPLAY: what became of it */
     enum field field;
@@ -122,8 +123,9 @@ struct ledger {
     uint64_t waiting_bulk; /* that part of it which is in requests of more than an entry */
     uint32_t wide_legs;    /* of WIDE_LEGS_BURST that were used up at wide_ns */
     int64_t wide_ns;
-    bool turn_is_due;        /* extra cost has filled the last entry */
-    struct budgets *budgets; /* `own_budgets`; in a simulator, those of its ledger */
+    struct ledger_effort effort; /* of the last verification */
+    bool turn_is_due;            /* extra cost has filled the last entry */
+    struct budgets *budgets;     /* `own_budgets`; in a simulator, those of its ledger */
     struct budgets own_budgets;
     struct list in_flight; /* pending entries, oldest first */
     uint32_t in_flight_count;
@@ -243,8 +245,6 @@ static inline uint64_t work_rows(const struct ledger *ledger)
 {
     return ledger->overlay.view.rows_read + ledger->trial.view.rows_read;
 }
-/* The rows that the cost of a resolved command covers. */
-uint32_t work_usual_rows(const struct command *command);
 /* Adds the rows beyond the usual ones to the entry's cost. request NULL: the leader's own work. */
 void work_charge(struct pending *pending, const struct ledger_request *request, uint64_t rows,
                  uint64_t usual_rows);

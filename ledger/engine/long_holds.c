@@ -58,7 +58,9 @@ enum code long_hold_admit(const struct ledger *ledger, struct ledger_request *re
     request->long_holds.debtor = debtor;
     if (request->long_holds.rows > 0) {
         /* If this followed the budget, each retry would use up what the next one needs. */
-        return request->long_holds.rows < LONG_HOLD_REQUEST_ROWS ? CODE_OK : CODE_BATCH_TOO_LARGE;
+        return request->simulated && request->long_holds.rows >= LONG_HOLD_REQUEST_ROWS
+                   ? CODE_BATCH_TOO_LARGE
+                   : CODE_OK;
     }
     const struct debt *debt = debt_find(ledger->budgets, debtor);
     return debt->debtor == debtor && debt->paid_ns > ledger->budgets->now_ns + BURST_NS
@@ -76,6 +78,8 @@ void long_hold_settle(struct ledger *ledger, struct ledger_request *request)
     struct debt *debt = debt_find(ledger->budgets, debtor);
     const uint64_t from_ns =
         debt->debtor == debtor && debt->paid_ns > now_ns ? debt->paid_ns : now_ns;
-    *debt = (struct debt){.debtor = debtor, .paid_ns = from_ns + request->long_holds.rows * ROW_NS};
+    const uint64_t paid_ns = from_ns + request->long_holds.rows * ROW_NS;
+    const uint64_t latest_ns = now_ns + LONG_HOLD_DEBT_MS_MAX * UINT64_C(1000000);
+    *debt = (struct debt){.debtor = debtor, .paid_ns = paid_ns < latest_ns ? paid_ns : latest_ns};
     request->long_holds.rows = 0;
 }

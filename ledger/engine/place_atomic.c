@@ -2,14 +2,22 @@
  * An atomic batch goes into one entry as a group. First each payment is classified, on the trial
  * overlay, which learns the ids of the batch as it goes: an id that comes twice is a replay of its
  * first payment. Then the group is written, and executed by the code that apply uses.
+ *
+ * The first survey executes nothing. A resend therefore gets its recorded outcomes before any limit
+ * on the work of new payments can refuse it.
  */
 #include "ledger/engine/internal.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/model/extras.h"
 #include "ledger/rules/group.h"
 #include "ledger/rules/limit.h"
 #include "ledger/rules/original.h"
+#include "ledger/rules/rights.h"
+#include "ledger/rules/sight.h"
+
+enum { GROUP_HEAD_BYTES_MAX = 4, LEG_FORM_BYTES_MAX = 48 /* if its accounts are numbers */ };
 
 /* What classifying a batch found. */
 struct survey {
@@ -19,14 +27,19 @@ struct survey {
     uint32_t examined;  /* expiring accounts, which the request's cost does not have */
     uint32_t hold_ends; /* payments that may change the mandates of a hold */
     uint32_t usual_rows;
+    uint32_t unsent_legs; /* that the items' records have beyond those that were sent */
+    uint64_t extra_rows;  /* of the new payments */
+    bool is_limited;      /* both of these have a cap */
+    bool has_credit;
     bool hopeless; /* a mismatch, or a replay of a payment that is refused or waits */
+    bool resent;   /* the latter */
     bool too_large;
     bool overloaded; /* its client's budget for long holds is overdrawn */
     /* An up_to amount depends on the effects of the items before it. A survey that meets a payment
-     * with extras therefore starts again, and then executes each item on the trial overlay. */
+     * with extras is therefore repeated, and then executes each item on the trial overlay. */
     bool wants_effects;
     bool executes;
-    bool refused; /* an executed item was: the effects of the others no longer matter */
+    bool refused; /* it cannot succeed, so the effects of later items no longer matter */
 };
 
 /* Makes the id of a new payment known to the trial overlay, and what later items depend on. */
@@ -48,7 +61,8 @@ static void trial_add(struct ledger *ledger, const struct execution *execution,
     }
     ledger_refuse(view, execution, seq, command, form, CODE_BATCH_ABORTED, &decision);
     state_payment_id_put(view, &payment->id, seq);
-    if (!survey->executes && payment_follows(payment) && payment->has_legs) {
+    if (!survey->executes && !survey->wants_effects && payment_follows(payment) &&
+        payment->has_legs) {
         struct original original;
         u128 held[LEGS_MAX];
         original_recall(view, payment, &original, held);
@@ -62,6 +76,9 @@ static bool survey_new(struct ledger *ledger, const struct execution *execution,
 {
     const struct entry_item head = {.kind = ENTRY_ITEM_COMMAND, .expected = CODE_OK};
     struct buffer *scratch = &ledger->scratch;
+    if (survey->too_large) {
+        buffer_clear(scratch); /* the survey only goes on to find recorded outcomes */
+    }
     ledger->group_offsets[survey->count] = (uint32_t)scratch->size;
     entry_item_write(scratch, &head);
     const size_t form_at = scratch->size;
@@ -88,7 +105,7 @@ static bool survey_new(struct ledger *ledger, const struct execution *execution,
     survey->examined += command->payment.use_expiring ? command->payment.examined : 0;
     survey->sides += 2 * command->payment.legs_count;
     survey->wide_legs += wide_legs(command);
-    survey->too_large = scratch->size > ENTRY_BYTES_MAX || survey->wide_legs > WIDE_LEGS_BURST;
+    survey->too_large |= scratch->size > ENTRY_BYTES_MAX || survey->wide_legs > WIDE_LEGS_BURST;
     return true;
 }
 
@@ -98,22 +115,81 @@ static bool survey_limited(struct ledger *ledger, const struct execution *execut
                            struct survey *survey)
 {
     struct view *view = &ledger->trial.view;
-    const uint64_t debtor = survey->refused ? 0 : long_hold_debtor(view, request, command);
+    const bool is_over = survey->is_limited && survey->extra_rows >= ATOMIC_EXTRA_ROWS_MAX;
+    const bool is_measured = !survey->refused && !survey->wants_effects;
+    const uint64_t debtor = is_measured ? long_hold_debtor(view, request, command) : 0;
     const bool is_long = debtor != 0 && long_hold_is_read(view, &command->payment);
-    if (!survey->executes && is_long) {
-        survey->wants_effects = true;
-        return true;
+    if (!survey->executes || !is_measured) {
+        survey->wants_effects |= is_measured && (is_long || is_over);
+        return survey_new(ledger, execution, command, survey);
     }
-    const enum code code = is_long ? long_hold_admit(ledger, request, debtor) : CODE_OK;
+    const enum code code = is_over   ? CODE_BATCH_TOO_LARGE
+                           : is_long ? long_hold_admit(ledger, request, debtor)
+                                     : CODE_OK;
     const uint64_t rows_before = view->rows_read;
     if (code == CODE_OK && !survey_new(ledger, execution, command, survey)) {
         return false;
     }
     request->long_holds.rows += is_long ? view->rows_read - rows_before : 0;
     survey->overloaded = code == CODE_OVERLOADED;
-    survey->too_large |= code == CODE_BATCH_TOO_LARGE ||
-                         (request->simulated && survey->sides / 2 > SIMULATE_LEGS_MAX);
+    survey->too_large |= code == CODE_BATCH_TOO_LARGE;
     return true;
+}
+
+/* The legs of a classified item's record. Those of a hidden payment must not show in a refusal. */
+static uint32_t item_legs(struct view *view, const struct item *item, const struct command *command)
+{
+    struct user room;
+    if (item->disposition == ITEM_IN_ENTRY) {
+        return command_cost(command);
+    }
+    return item->replay == 0 &&
+                   sight_hides(view, sight_viewer_find(view, item->user, &room), &item->id)
+               ? LEGS_MAX
+               : item->recorded_legs;
+}
+
+static bool survey_item(struct ledger *ledger, const struct execution *execution,
+                        struct command *command, struct item *item, struct survey *survey)
+{
+    struct view *view = &ledger->trial.view;
+    struct ledger_request *request = item->request;
+    const struct payment *payment = &command->payment;
+    const uint64_t rows_before = view->rows_read;
+    const uint32_t sent_legs = command_cost(command);
+    const bool has_effects = payment_has_extras(payment) || payment->kind == KIND_LOWER ||
+                             payment_is_forced_capture(payment);
+    classify(view, execution->time_ns, command, item);
+    classify_sender(view, execution->time_ns, command, item);
+    /* Only its original says that credit pays it. Unexecuted, it would hide its legs. */
+    survey->wants_effects |= !survey->executes && (has_effects || payment->use_expiring);
+    survey->has_credit |= payment->use_expiring;
+    survey->is_limited = !request->simulated && (!request->checked || MUTANT("checks-have-caps")) &&
+                         rights_payer(view, item->user) != NULL;
+    const uint32_t legs = survey->is_limited ? item_legs(view, item, command) : 0;
+    survey->unsent_legs += legs > sent_legs ? legs - sent_legs : 0;
+    survey->usual_rows += WORK_ATOMIC_PASSES * work_usual_rows(command);
+    if (view->error != STATUS_OK) {
+        return false;
+    }
+    if (item->disposition != ITEM_IN_ENTRY) {
+        /* A payment of this very batch shares the batch's fate. */
+        survey->resent |= item->disposition == ITEM_REPLAY && item->replay < ledger->next_seq &&
+                          item->code != CODE_OK;
+        survey->hopeless |= survey->resent || item->disposition == ITEM_FIXED;
+        survey->refused |= survey->hopeless;
+        return true;
+    }
+    const bool surveyed = survey_limited(ledger, execution, request, command, survey);
+    survey->extra_rows += work_extra_rows(command, view->rows_read - rows_before);
+    survey->too_large |= request->simulated && survey->sides / 2 > SIMULATE_LEGS_MAX;
+    return surveyed;
+}
+
+static bool survey_has_ended(const struct survey *survey, const struct ledger_request *request)
+{
+    return survey->overloaded || survey->unsent_legs > ATOMIC_UNSENT_LEGS_MAX ||
+           (survey->too_large && (survey->executes || request->simulated));
 }
 
 /* Adds an item for each payment of the batch. False: no memory, or the view's error. */
@@ -122,44 +198,17 @@ static bool survey_batch(struct ledger *ledger, struct pending *pending,
                          struct survey *survey)
 {
     struct reader rest = request->rest;
-    struct view *view = &ledger->trial.view;
-    for (uint32_t i = 0;
-         i < request->count && !survey->too_large && !survey->overloaded && !survey->wants_effects;
-         i++) {
+    buffer_clear(&ledger->scratch);
+    overlay_clear(&ledger->trial, &ledger->overlay.view);
+    for (uint32_t i = 0; i < request->count && !survey_has_ended(survey, request); i++) {
         struct item *item = pending_add(pending, request);
-        if (item == NULL) {
-            return false;
-        }
         struct command command;
         const enum status status = command_read(&rest, &command, NULL);
         assert(status == STATUS_OK && command.kind == COMMAND_PAYMENT); /* see ledger_submit */
-        if (!survey->executes &&
-            (payment_has_extras(&command.payment) || command.payment.kind == KIND_LOWER ||
-             payment_is_forced_capture(&command.payment))) {
-            survey->wants_effects = true;
-            return true;
-        }
-        classify(view, execution->time_ns, &command, item);
-        classify_sender(view, execution->time_ns, &command, item);
-        if (view->error != STATUS_OK) {
+        if (item == NULL || !survey_item(ledger, execution, &command, item, survey)) {
             return false;
-        }
-        /* Only its original says that credit pays it. Unexecuted, it would hide its legs. */
-        if (!survey->executes && command.payment.use_expiring) {
-            survey->wants_effects = true;
-            return true;
         }
         item->last = i + 1 == request->count;
-        survey->usual_rows += WORK_ATOMIC_PASSES * work_usual_rows(&command);
-        if (item->disposition == ITEM_FIXED) {
-            survey->hopeless = true;
-        } else if (item->disposition == ITEM_REPLAY) {
-            /* A payment of this very batch shares the batch's fate. */
-            const bool before = item->replay < ledger->next_seq;
-            survey->hopeless = survey->hopeless || (before && item->code != CODE_OK);
-        } else if (!survey_limited(ledger, execution, request, &command, survey)) {
-            return false;
-        }
     }
     return true;
 }
@@ -169,17 +218,39 @@ static bool survey_run(struct ledger *ledger, struct pending *pending,
                        struct survey *survey)
 {
     const uint32_t items_before = pending->items_count;
-    bool surveyed = true;
-    do { /* at most twice */
-        *survey = (struct survey){.executes = survey->wants_effects};
+    bool surveyed = survey_batch(ledger, pending, execution, request, survey);
+    if (surveyed && survey->wants_effects && survey->count > 0 &&
+        (!survey->hopeless || MUTANT("resend-is-executed")) &&
+        survey->unsent_legs <= ATOMIC_UNSENT_LEGS_MAX) {
+        *survey = (struct survey){.executes = true};
         pending->items_count = items_before;
-        buffer_clear(&ledger->scratch);
-        overlay_clear(&ledger->trial, &ledger->overlay.view);
         surveyed = survey_batch(ledger, pending, execution, request, survey);
-    } while (surveyed && survey->wants_effects);
+    }
     view_fail(&ledger->overlay.view, ledger->trial.view.error);
     overlay_clear(&ledger->trial, &ledger->overlay.view);
     return surveyed;
+}
+
+/* Does a group fit one entry, if it has so many legs and so many bytes more than scratch? */
+static bool group_fits(struct ledger *ledger, const struct survey *survey, uint32_t legs,
+                       size_t more)
+{
+    return !survey->too_large &&
+           ledger->scratch.size + GROUP_HEAD_BYTES_MAX + more <=
+               ENTRY_BYTES_MAX - ENTRY_HEADER_BYTES &&
+           limits_counters_max(&ledger->overlay.view, legs, survey->hold_ends) <= OVERLAY_KEYS_MAX;
+}
+
+/*
+ * Release 0.6.2 executes the items of a hopeless batch, which can give them more or longer legs. If
+ * it may find the batch too large, it would dispute a check of it.
+ */
+static bool check_is_safe(struct ledger *ledger, const struct survey *survey)
+{
+    const uint32_t legs = survey->has_credit ? survey->count * LEGS_MAX : survey->sides / 2;
+    return !survey->hopeless ||
+           group_fits(ledger, survey, legs,
+                      survey->wants_effects ? (size_t)legs * LEG_FORM_BYTES_MAX : 0);
 }
 
 struct expectation {
@@ -219,6 +290,7 @@ static enum place append_group(struct ledger *ledger, struct pending *pending,
                                 .execution = *execution,
                                 .first_seq = ledger->next_seq,
                                 .count = survey->count,
+                                .is_capped = survey->is_limited && !survey->executes,
                                 .bar = bar};
     struct reader items = reader_of(bytes->data + expectation.base, bytes->size - expectation.base);
     if (group_execute(&group, &items, note_expected, &expectation) != STATUS_OK) {
@@ -270,11 +342,18 @@ static void bar_show(struct view *view, int64_t time_ns, struct ledger_request *
     }
 }
 
+static enum place batch_refuse(struct pending *pending, uint32_t items_before,
+                               struct ledger_request *request, enum code code)
+{
+    pending->items_count = items_before;
+    request->code = code;
+    return PLACE_REFUSED;
+}
+
 static enum place place_batch(struct ledger *ledger, struct pending *pending,
                               const struct execution *execution, struct ledger_request *request,
                               struct survey *survey)
 {
-    enum { HEAD_BYTES_MAX = 4 };
     assert(request->next == 0 && request->count <= BATCH_ITEMS_MAX);
     const uint32_t items_before = pending->items_count;
     if (request->count > ENTRY_COMMANDS_MAX - items_before) {
@@ -283,36 +362,40 @@ static enum place place_batch(struct ledger *ledger, struct pending *pending,
     if (!survey_run(ledger, pending, execution, request, survey)) {
         return PLACE_FAILED;
     }
-    const size_t size = ledger->scratch.size + HEAD_BYTES_MAX;
-    const uint32_t counters =
-        limits_counters_max(&ledger->overlay.view, survey->sides / 2, survey->hold_ends);
-    if (survey->overloaded || survey->too_large || counters > OVERLAY_KEYS_MAX ||
-        size > ENTRY_BYTES_MAX - ENTRY_HEADER_BYTES) {
-        pending->items_count = items_before;
-        request->code = survey->overloaded ? CODE_OVERLOADED : CODE_BATCH_TOO_LARGE;
-        return PLACE_REFUSED;
+    /* Its new payments may have grown since it was recorded, but they go into no entry. */
+    const bool is_answered =
+        request->checked ? survey->hopeless : survey->resent && !request->simulated;
+    if (survey->overloaded || survey->unsent_legs > ATOMIC_UNSENT_LEGS_MAX ||
+        (!is_answered && !group_fits(ledger, survey, survey->sides / 2, 0))) {
+        return batch_refuse(pending, items_before, request,
+                            survey->overloaded ? CODE_OVERLOADED : CODE_BATCH_TOO_LARGE);
     }
     if (survey->hopeless) {
         give_up(ledger, &pending->items[items_before], request->count);
         request->next = request->count;
         return PLACE_DONE;
     }
+    const uint32_t counters =
+        limits_counters_max(&ledger->overlay.view, survey->sides / 2, survey->hold_ends);
     const bool overlay_full = !overlay_has_room(&ledger->overlay, survey->sides, counters);
-    if (overlay_full || size > ENTRY_BYTES_MAX - pending->entry.bytes.size) {
+    if (overlay_full ||
+        ledger->scratch.size + GROUP_HEAD_BYTES_MAX > ENTRY_BYTES_MAX - pending->entry.bytes.size) {
         ledger->overlay_full = ledger->overlay_full || overlay_full;
         pending->items_count = items_before;
         return PLACE_FULL;
     }
     if (!wide_take(ledger, survey->wide_legs)) {
-        pending->items_count = items_before;
-        request->code = CODE_OVERLOADED;
-        return PLACE_REFUSED;
+        return batch_refuse(pending, items_before, request, CODE_OVERLOADED);
     }
-    pending->cost += request->cost + survey->examined;
-    request->next = request->count;
     struct group_bar bar = {.code = CODE_OK};
     const enum place place =
         survey->count == 0 ? PLACE_DONE : append_group(ledger, pending, execution, survey, &bar);
+    if (bar.code == CODE_BATCH_TOO_LARGE) {
+        ledger->wide_legs -= survey->wide_legs;
+        return batch_refuse(pending, items_before, request, bar.code);
+    }
+    pending->cost += request->cost + survey->examined;
+    request->next = request->count;
     if (bar.code != CODE_OK) {
         bar_show(&ledger->overlay.view, execution->time_ns, request, &pending->items[items_before],
                  &bar);
@@ -331,7 +414,7 @@ static enum place place_checked(struct ledger *ledger, struct pending *pending,
     const enum place place = place_batch(ledger, pending, execution, request, survey);
     struct reader rest = request->rest;
     const size_t size = reader_left(&rest);
-    if (place != PLACE_DONE || pending->count != count_before ||
+    if (place != PLACE_DONE || pending->count != count_before || !check_is_safe(ledger, survey) ||
         check_append(ledger, pending, items_before, REQUEST_ATOMIC,
                      (struct text){(const char *)read_bytes(&rest, size), size})) {
         return place;
@@ -349,6 +432,7 @@ enum place place_atomic(struct ledger *ledger, struct pending *pending,
 {
     const uint64_t rows_before = work_rows(ledger);
     struct survey survey = {0};
+    ledger->effort.has_atomic = true;
     const enum place place = place_checked(ledger, pending, execution, request, &survey);
     work_charge(pending, request, work_rows(ledger) - rows_before, survey.usual_rows);
     if (place == PLACE_FULL) {

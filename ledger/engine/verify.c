@@ -219,6 +219,11 @@ struct ledger_backlog ledger_backlog(const struct ledger *ledger)
     return backlog;
 }
 
+struct ledger_effort ledger_effort(const struct ledger *ledger)
+{
+    return ledger->effort;
+}
+
 void ledger_entry_ids_set(struct ledger *ledger, struct entry_ids ids)
 {
     ledger->ids = ids;
@@ -342,6 +347,7 @@ enum status ledger_verify(struct ledger *ledger, int64_t now_ns, struct ledger_e
                           struct list *answered)
 {
     *entry = NULL;
+    ledger->effort = (struct ledger_effort){0};
     if (!ledger_waiting(ledger, now_ns)) {
         return STATUS_OK;
     }
@@ -369,6 +375,7 @@ enum status ledger_verify(struct ledger *ledger, int64_t now_ns, struct ledger_e
     entry_begin(&pending->entry.bytes);
     const bool filled = fill(ledger, pending, &execution, answered);
     const enum status status = ledger->overlay.view.error;
+    ledger->effort.has_extra_cost = pending->extra_cost >= ENTRY_EXTRA_COST_ENOUGH;
     if (!filled || status != STATUS_OK || pending->items_count == 0) {
         pending_give_back(ledger, pending);
         return filled || status != STATUS_OK ? status : STATUS_NO_MEMORY;

@@ -7,15 +7,6 @@
 
 #include "base/mutant.h"
 
-uint32_t work_usual_rows(const struct command *command)
-{
-    const bool has_original =
-        command->kind == COMMAND_PAYMENT &&
-        (payment_follows(&command->payment) || payment_shares_id(&command->payment));
-    return WORK_COMMAND_ROWS + WORK_LEG_ROWS * command_cost(command) +
-           (has_original ? WORK_ORIGINAL_ROWS : 0);
-}
-
 void work_charge(struct pending *pending, const struct ledger_request *request, uint64_t rows,
                  uint64_t usual_rows)
 {

@@ -13,6 +13,7 @@
 struct seen {
     uint64_t number;        /* a payment's seq; an account's or a currency's number */
     enum code code;         /* what became of it */
+    uint32_t legs_count;    /* of a payment, as it was recorded */
     struct command command; /* as it was asked for, with numbers */
 };
 

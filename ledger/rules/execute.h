@@ -62,12 +62,28 @@ void ledger_refuse(struct view *view, const struct execution *execution, uint64_
 void ledger_record(struct view *view, const struct command *command, struct text form,
                    struct decision *decision);
 
+/* The rows that the cost of a resolved command covers. */
+static inline uint32_t work_usual_rows(const struct command *command)
+{
+    const bool has_original =
+        command->kind == COMMAND_PAYMENT &&
+        (payment_follows(&command->payment) || payment_shares_id(&command->payment));
+    return WORK_COMMAND_ROWS + WORK_LEG_ROWS * command_cost(command) +
+           (has_original ? WORK_ORIGINAL_ROWS : 0);
+}
+
+static inline uint64_t work_extra_rows(const struct command *command, uint64_t rows)
+{
+    const uint32_t usual = work_usual_rows(command);
+    return rows > usual ? rows - usual : 0;
+}
+
 /*
  * Estimates, in rows, of work that is done only when an entry is applied and answered. The leader
  * adds them to the rows that it has read, so that they count towards the size of the entry.
  */
 
-enum { WORK_DATED_ROWS = 64 }; /* for each leg: the sums by effective time of its two accounts */
+enum { WORK_DATED_ROWS = 32 }; /* for each leg: the sums by effective time of its two accounts */
 
 /* The response to such a refusal reads the accounts of another payment, whose width is unknown. */
 static inline uint32_t apply_work_of_refusal(enum code code)

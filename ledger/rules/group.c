@@ -56,7 +56,12 @@ static enum status run_trial(const struct group *group, struct reader items, uin
     overlay_clear(trial, group->view);
     enum status status = STATUS_OK;
     uint32_t number = 0;
+    uint64_t extra_rows = 0;
     for (; number < group->count; number++) {
+        if (group->is_capped && extra_rows >= ATOMIC_EXTRA_ROWS_MAX) {
+            *decision = (struct decision){.code = CODE_BATCH_TOO_LARGE};
+            break;
+        }
         struct entry_item item;
         struct command command;
         struct text form;
@@ -66,8 +71,10 @@ static enum status run_trial(const struct group *group, struct reader items, uin
         }
         struct execution execution = execution_of(group, number);
         execution.claim = group->execution.claim;
+        const uint64_t rows_before = trial->view.rows_read;
         ledger_execute(&trial->view, &execution, group->first_seq + number, &command, form,
                        decision);
+        extra_rows += work_extra_rows(&command, trial->view.rows_read - rows_before);
         /* The expected code of the first refused payment, or of the last one, fixes all others. */
         if (execution.claim != NULL && (decision->code != CODE_OK || number + 1 == group->count)) {
             decision->code = void_code(&trial->view, item.expected, decision->code);

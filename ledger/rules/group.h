@@ -22,6 +22,9 @@ struct group {
     struct execution execution;
     uint64_t first_seq; /* of its first payment */
     uint32_t count;
+    /* Only on the leader: the trial stops at ATOMIC_EXTRA_ROWS_MAX, with a bar of batch_too_large.
+     */
+    bool is_capped;
     /* If it is set, nothing was executed. The leader then leaves the whole group out of the entry.
      * A group that is in the log already is void. */
     struct group_bar *bar;

@@ -13,6 +13,8 @@
 /* Far above every limit, and far enough below 2^128 for one more payment. */
 #define COUNT_MAX ((u128)1 << 127)
 
+enum { SHARE_LEGS_PER_MATCH = 4 }; /* share_take passes so many in the time of one match */
+
 static uint64_t debit_counted(const struct payment *payment, uint32_t leg)
 {
     return payment->legs[MUTANT("credit-has-own-counter") ? leg : payment_party_leg(payment, leg)]
@@ -93,9 +95,11 @@ static bool rule_allows(struct view *view, const struct rule *rule, const struct
     const bool whole_hold = (payment->kind == KIND_RAISE || payment->kind == KIND_CAPTURE) &&
                             rule->per == PERIOD_PAYMENT;
     legs &= whole_hold ? UINT64_MAX : legs_moving(payment);
+    uint32_t matches = 0;
     for (uint64_t rest = rule->has_max ? legs : 0; rest != 0;) {
         const uint64_t before = rest;
         struct share share = share_take(rule, payment, &rest);
+        matches += (payment->legs_count - share.leg) / SHARE_LEGS_PER_MATCH;
         for (uint32_t i = 0; whole_hold && share.amount > 0 && i < payment->legs_count; i++) {
             share.amount += (before & ~rest & leg_bit(i)) != 0 ? earlier[i] : 0;
         }
@@ -130,6 +134,7 @@ static bool rule_allows(struct view *view, const struct rule *rule, const struct
         decision->counted.count = 0;
         return false;
     }
+    view->rows_read += matches / WORK_MATCHES_PER_ROW;
     if (legs != 0 && rule->per != PERIOD_PAYMENT) {
         covers_add(&decision->counted, rule->seq, legs);
     }

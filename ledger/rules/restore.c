@@ -121,6 +121,7 @@ static void covers_restore(struct restoring *restoring, const struct covers *cou
     const int64_t now_ns = restoring->decision->time_ns;
     const int64_t counted_ns = MUTANT("restores-into-later-period") ? now_ns : then_ns;
     const uint64_t moving = legs_moving(freed);
+    restoring->view->rows_read += counted->count * freed->legs_count / WORK_MATCHES_PER_ROW;
     for (uint32_t i = 0; i < counted->count; i++) {
         const uint64_t legs = counted->list[i].legs & moving;
         struct limit limit;

@@ -9,6 +9,8 @@
 #include "ledger/model/rule.h"
 #include "ledger/rules/credit/terms.h"
 
+enum { GIVER_LOOKS = 3 }; /* how often a leg is compared with the patterns of a mandate's giver */
+
 /* What rights ask about an account. */
 struct party {
     struct own_name id;
@@ -83,14 +85,18 @@ static void mandate_cover(struct view *view, const struct rule *mandate, struct 
     const bool lent = mandate->lent && !MUTANT("giver-not-asked");
     struct user giver;
     uint64_t covered = 0;
+    uint32_t matches = legs->count;
     if (lent && !state_user(view, mandate->giver, &giver)) {
         return;
     }
     const uint64_t allowing = lent && giver.frozen ? 0 : UINT64_MAX;
     for (uint32_t i = 0; i < legs->count; i++) {
         const struct parties *leg = &legs->list[i];
-        if ((legs->foreign & leg_bit(i)) == 0 || !lends_debit(mandate, &leg->debit) ||
-            (lent && !owns(&giver, &leg->debit))) {
+        if ((legs->foreign & leg_bit(i)) == 0 || !lends_debit(mandate, &leg->debit)) {
+            continue;
+        }
+        matches += 1 + (lent ? GIVER_LOOKS * giver.patterns_count : 0);
+        if (lent && !owns(&giver, &leg->debit)) {
             continue;
         }
         legs->debitable |= leg_bit(i) & allowing;
@@ -98,6 +104,7 @@ static void mandate_cover(struct view *view, const struct rule *mandate, struct 
             covered |= leg_bit(i);
         }
     }
+    view->rows_read += matches / WORK_MATCHES_PER_ROW;
     if (covered != 0) {
         covers_add(mandates, mandate->seq, covered);
         legs->covered |= covered & allowing;

@@ -44,10 +44,10 @@ bool payment_create_seen(struct view *view, const struct command *command, struc
         view_fail(view, STATUS_CORRUPT);
         return false;
     }
+    seen->legs_count = seen->command.payment.legs_count;
     /* The response is made when the entry is applied, but it counts towards the entry's size. */
-    view->rows_read +=
-        (uint64_t)WORK_SHOWN_ROWS * (seen->command.payment.legs_count + recorded.rules_count) +
-        apply_work_of_refusal(recorded.code);
+    view->rows_read += (uint64_t)WORK_SHOWN_ROWS * (seen->legs_count + recorded.rules_count) +
+                       apply_work_of_refusal(recorded.code);
     if (recorded.erased) {
         seen->command.payment.metadata = TEXT("");
     }

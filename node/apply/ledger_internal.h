@@ -65,7 +65,7 @@ struct ledger_thread {
      * in the order in which it gets them. They still count as queued. */
     struct list held;
     struct fair_queue writes;
-    uint64_t contended_until_ns; /* shortly after the last small, crowded write */
+    uint64_t contended_until_ns; /* after a small, crowded write or a costly verification */
     uint64_t large_due; /* `entries_made` at which a large write waits no more; 0: none waits */
     struct fair_queue reads; /* those that were readable */
 };
@@ -97,6 +97,10 @@ void ledger_answer_all(struct ledger_thread *thread, struct list *answered);
 _Atomic uint64_t *ledger_queued_with(struct ledger_thread *thread, const struct job *job);
 /* Takes a write or barrier during an epoch. */
 void ledger_write_take(struct ledger_thread *thread, struct job *job, struct list *answered);
+/* As ledger_verify, at the monotonic time `begun_ns`. If that was costly, large requests run one at
+ * a time for a while. */
+struct ledger_entry *ledger_writes_verify(struct ledger_thread *thread, int64_t log_ns,
+                                          uint64_t begun_ns, struct list *answered);
 /* Has another client far more writes in flight than the client of this job? */
 bool ledger_job_is_crowded(const struct job *job);
 /* The cost of the writes that the ledger may have, which no other client can overtake. */

@@ -257,11 +257,7 @@ static bool verify_once(struct ledger_thread *thread, struct list *answered)
     if (thread->gathering) {
         return false;
     }
-    struct ledger_entry *entry = NULL;
-    enum status status = ledger_verify(ledger, log_ns, &entry, answered);
-    if (status != STATUS_OK) {
-        ledger_thread_fail(thread, status, "validation failed");
-    }
+    struct ledger_entry *entry = ledger_writes_verify(thread, log_ns, now_ns, answered);
     if (entry == NULL) { /* refused requests may have filled it, and others may wait */
         return !list_empty(answered);
     }

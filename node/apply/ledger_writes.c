@@ -4,12 +4,44 @@
  */
 #include "node/apply/ledger_internal.h"
 
+#include "base/mutant.h"
 #include "ledger/model/level.h"
 
 /* A write waits for every entry before its own, so entries stay small while a client gives way. */
 enum { FAIR_CONTENDED_COST = FAIR_SMALL_COST, FAIR_CONTENDED_MS = 250 };
 /* A larger request cannot be divided. It then runs alone, or after so many entries of others. */
 enum { FAIR_LARGE_WAIT_ENTRIES = 8 };
+/* The same holds for a while after a costly verification, even if no other client has come yet.
+ * That outlasts the replication and the apply of its entry. */
+enum { FAIR_COSTLY_VERIFY_MS = 50, FAIR_AFTER_COSTLY_MS = 3000, NS_PER_MS = 1000000 };
+
+static void contention_extend(struct ledger_thread *thread, uint64_t now_ns, uint64_t span_ms)
+{
+    const uint64_t until_ns = now_ns + span_ms * NS_PER_MS;
+    if (until_ns > thread->contended_until_ns) {
+        thread->contended_until_ns = until_ns;
+    }
+}
+
+struct ledger_entry *ledger_writes_verify(struct ledger_thread *thread, int64_t log_ns,
+                                          uint64_t begun_ns, struct list *answered)
+{
+    struct ledger_entry *entry = NULL;
+    const enum status status = ledger_verify(thread->options.ledger, log_ns, &entry, answered);
+    if (status != STATUS_OK) {
+        ledger_thread_fail(thread, status, "validation failed");
+    }
+    /* Without either, the work was bounded, and only the machine can have made it slow. */
+    const struct ledger_effort effort = ledger_effort(thread->options.ledger);
+    if ((effort.has_extra_cost || effort.has_atomic) && !MUTANT("costly-batches-pipelined")) {
+        const uint64_t now_ns = clock_monotonic_ns(thread->options.clock);
+        if (effort.has_extra_cost ||
+            now_ns - begun_ns > (uint64_t)FAIR_COSTLY_VERIFY_MS * NS_PER_MS) {
+            contention_extend(thread, now_ns, FAIR_AFTER_COSTLY_MS);
+        }
+    }
+    return entry;
+}
 
 bool ledger_job_is_crowded(const struct job *job)
 {
@@ -89,7 +121,7 @@ void ledger_write_take(struct ledger_thread *thread, struct job *job, struct lis
     job_by_deadline(&thread->deadlines, job);
     job->taken_ns = thread->now_ns;
     if (job->kind == JOB_EXECUTE && job->cost <= LEGS_MAX && ledger_job_is_crowded(job)) {
-        thread->contended_until_ns = thread->now_ns + FAIR_CONTENDED_MS * UINT64_C(1000000);
+        contention_extend(thread, thread->now_ns, FAIR_CONTENDED_MS);
     }
     /* A barrier may overtake held writes, because none of them has been acknowledged. */
     if (job->kind == JOB_BARRIER ||

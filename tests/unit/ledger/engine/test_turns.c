@@ -191,6 +191,8 @@ static void work_after_the_decision_is_charged(void **state)
     enum { COUNT = 1000 };
     items_fill(COUNT, KIND_PLAIN, 0);
     for (uint32_t i = 0; i < COUNT; i++) {
+        add_leg(&items[i], "bank", "bob", 1);
+        add_leg(&items[i], "bank", "alice", 1);
         items[i].payment.has_effective_at = true;
         items[i].payment.effective_at_ns = driver.now_ns - SECOND_NS;
     }

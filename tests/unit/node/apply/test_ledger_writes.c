@@ -146,6 +146,89 @@ static void a_held_write_gets_its_turn_inside_a_costly_batch(void **state)
     finish(rig);
 }
 
+static uint64_t step_ns;
+
+static uint64_t stepping_monotonic(void *data)
+{
+    return ((struct node_rig *)data)->now_ns += step_ns;
+}
+
+static struct call *batch_offer(struct node_rig *rig, enum request_mode mode, struct command item)
+{
+    struct call *call = calls[calls_count++] = node_rig_batch(rig, 1);
+    buffer_clear(&call->request);
+    request_write_head(&call->request, mode, 2 * BATCH);
+    for (uint32_t i = 0; i < 2 * BATCH; i++) {
+        put_u32(item.payment.id.bytes, calls_count * 2 * BATCH + i);
+        command_write(&call->request, &item);
+    }
+    call->share.slot = FLOODER;
+    check_ok(node_submit(&rig->node, call));
+    node_rig_step(rig);
+    return call;
+}
+
+/* Returns the entries in flight after a second batch. Each look at the clock takes `slow_ms`. */
+static uint32_t in_flight_after_two(struct node_rig *rig, enum request_mode mode, uint64_t slow_ms)
+{
+    const struct leg leg = {.debit.text = TEXT("a"), .credit.text = TEXT("b"), .amount = 1};
+    const struct command payment = {.kind = COMMAND_PAYMENT,
+                                    .payment = {.legs_count = 1, .legs = {leg}}};
+    calls_count = 0;
+    node_rig_lead(rig);
+    rig->clock.monotonic_ns = stepping_monotonic;
+    step_ns = slow_ms * 1000000;
+    (void)batch_offer(rig, mode, payment);
+    step_ns = 0;
+    (void)batch_offer(rig, mode, payment);
+    rig->now_ns += 3 * UINT64_C(1000000);
+    node_rig_step(rig);
+    return rig->node.ledger_thread->pipeline.in_flight;
+}
+
+static void a_slow_atomic_batch_runs_alone_and_small_writes_go_first(void **state)
+{
+    struct node_rig *rig = *state;
+    assert_int_equal(in_flight_after_two(rig, REQUEST_ATOMIC, 51), 1);
+    const struct call *other = offer(rig, (struct client_share){.slot = OTHER}, 1);
+    gathered_entry_apply(rig, 1);
+    gathered_entry_apply(rig, 2);
+    assert_int_equal(other->code, CODE_OK);
+    assert_true(calls[0]->code == CODE_OK && calls[1]->code != CODE_OK);
+    rig->now_ns += UINT64_C(1000000000); /* the other client's own contention has ended */
+    node_rig_step(rig);
+    assert_true(ledger_writes_ordered_cost(rig->node.ledger_thread) < FAIR_ORDERED_COST);
+    gathered_entry_apply(rig, 3);
+    assert_int_equal(calls[1]->code, CODE_OK);
+    finish(rig);
+}
+
+static void quick_atomic_batches_keep_their_pipeline(void **state)
+{
+    assert_int_equal(in_flight_after_two(*state, REQUEST_ATOMIC, 49), 2);
+    finish(*state);
+}
+
+static void plain_batches_keep_their_pipeline_on_a_slow_machine(void **state)
+{
+    assert_int_equal(in_flight_after_two(*state, REQUEST_INDEPENDENT, 51), 2);
+    finish(*state);
+}
+
+static void extra_cost_makes_large_requests_wait_for_a_while(void **state)
+{
+    struct node_rig *rig = *state;
+    calls_count = 0;
+    node_rig_lead(rig);
+    (void)batch_offer(rig, REQUEST_INDEPENDENT,
+                      (struct command){.kind = COMMAND_PAYMENT, .payment.step = STEP_APPROVE});
+    assert_true(ledger_writes_ordered_cost(rig->node.ledger_thread) < FAIR_ORDERED_COST);
+    rig->now_ns += 3 * UINT64_C(1000000000);
+    node_rig_step(rig);
+    assert_int_equal(ledger_writes_ordered_cost(rig->node.ledger_thread), FAIR_ORDERED_COST);
+    finish(rig);
+}
+
 static void the_reserve_is_bounded_and_keeps_room_for_an_administrator(void **state)
 {
     struct node_rig *rig = *state;
@@ -239,6 +322,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(large_batches_run_alone_beside_a_minor_client,
                                         node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(a_held_write_gets_its_turn_inside_a_costly_batch,
+                                        node_rig_set_up, node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(a_slow_atomic_batch_runs_alone_and_small_writes_go_first,
+                                        node_rig_set_up, node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(quick_atomic_batches_keep_their_pipeline, node_rig_set_up,
+                                        node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(plain_batches_keep_their_pipeline_on_a_slow_machine,
+                                        node_rig_set_up, node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(extra_cost_makes_large_requests_wait_for_a_while,
                                         node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(the_reserve_is_bounded_and_keeps_room_for_an_administrator,
                                         node_rig_set_up, node_rig_tear_down),

@@ -1,0 +1,346 @@
+/* The two caps on the work of a user's atomic batch: what they refuse, and what they never do. */
+#include "ledger/engine/internal.h"
+#include "tests/support/work_rig.h"
+
+#include <stdio.h>
+
+enum { APP = BOB + 1, AGENT, FULL = BATCH_ITEMS_MAX, WIDE = 1000 };
+enum { REPLAYS_FITTING = ATOMIC_UNSENT_LEGS_MAX / (LEGS_MAX - 1) };
+
+static char payers[FULL][16];
+static uint32_t limits_count;
+
+/* The user `app` owns so many payers, which have no overdraft limit. */
+static void payers_open(uint32_t count)
+{
+    EXPECT(NOBODY, make_user("app", ROLE_PAY, "app:*,a,b,c,d,e,f,shop"), OK);
+    for (uint32_t i = 0; i < count; i++) {
+        (void)snprintf(payers[i], sizeof(payers[i]), "app:%u", i);
+        items[i] = make_account(payers[i], "EUR", false, -1);
+    }
+    assert_int_equal(batch_do(NOBODY, REQUEST_INDEPENDENT, count), CODE_OK);
+    limits_count = 0;
+}
+
+/* Restoring daily rules, or with a holder the mandates that `app` gives it. */
+static void limits_make(uint32_t count, const char *debit, const char *holder)
+{
+    static char names[2 * IN_FORCE_MAX][16];
+    for (; count > 0; count--) {
+        char *id = names[limits_count];
+        (void)snprintf(id, sizeof(names[0]), "app:l%u", limits_count++);
+        struct command limit = make_rule(id, debit, (u128)PLENTY * PLENTY, PERIOD_DAY);
+        limit.rule_create.restores = true;
+        if (holder != NULL) {
+            limit.kind = COMMAND_MANDATE_CREATE;
+            limit.rule_create.holder.text = text_of(holder);
+        }
+        EXPECT(holder != NULL ? APP : NOBODY, limit, OK);
+    }
+}
+
+static void agent_make(void)
+{
+    EXPECT(APP, make_user("app:agent", ROLE_READ, NULL), OK);
+}
+
+static void payments_fill(uint32_t count, uint32_t legs)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        items[i] = pay(payers[i], "shop", 10);
+        for (uint32_t leg = 1; leg < legs; leg++) {
+            add_leg(&items[i], payers[legs == LEGS_MAX ? (i + leg) % count : i], "shop", 10);
+        }
+    }
+}
+
+static void items_date(uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        items[i].payment.has_effective_at = true;
+        items[i].payment.effective_at_ns = driver.now_ns - (1 + i % 28) * 86400 * SECOND_NS;
+    }
+}
+
+/* Turns the items, whose ids follow each other, into payments that follow them. */
+static void items_follow(uint32_t count, uint64_t first, enum payment_kind kind, u128 amount)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        items[i] = change(kind, first + i, amount);
+    }
+}
+
+static uint64_t holds_make(uint32_t count)
+{
+    const uint64_t first = next_id;
+    for (uint32_t i = 0; i < count; i++) {
+        items[i] = make_hold(next_id++, payers[i], "shop", 10, 3600);
+    }
+    assert_int_equal(batch_do(APP, REQUEST_INDEPENDENT, count), CODE_OK);
+    return first;
+}
+
+static void posted_check(uint64_t user, uint32_t count, uint32_t new_count)
+{
+    const uint64_t seq = driver_seq(&driver);
+    driver.now_ns += 2 * SECOND_NS; /* the budgets are full again */
+    assert_int_equal(batch_do(user, REQUEST_ATOMIC, count), CODE_OK);
+    assert_int_equal(driver_seq(&driver) - seq, new_count);
+}
+
+/* Nothing is logged, not even a check, and no budget of other users is spent. */
+static void refused_check(uint64_t user, uint32_t count)
+{
+    const uint64_t index = driver.index;
+    driver.now_ns += 2 * SECOND_NS;
+    driver.ledger->logs_checks = true;
+    assert_int_equal(batch_do(user, REQUEST_ATOMIC, count), CODE_BATCH_TOO_LARGE);
+    assert_int_equal(driver.index, index);
+    assert_int_equal(driver.ledger->wide_legs, 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, work_set_up, bank_tear_down)
+
+static void payments_under_many_rules_stop_at_the_cap(void **state)
+{
+    (void)state;
+    enum { FITTING = 400, BEYOND = 480 };
+    payers_open(FULL);
+    limits_make(IN_FORCE_MAX, "app:*", NULL);
+    payments_fill(FULL, 1);
+    const uint64_t rows = work_rows(driver.ledger);
+    refused_check(APP, FULL);
+    assert_true(work_rows(driver.ledger) - rows < 2 * ATOMIC_EXTRA_ROWS_MAX);
+    refused_check(APP, BEYOND);
+    posted_check(APP, FITTING, FITTING);
+    payments_fill(BEYOND, 1);
+    posted_check(ADMIN, BEYOND, BEYOND);
+    payments_fill(BEYOND, 1);
+    posted_check(NOBODY, BEYOND, BEYOND);
+}
+
+static void cheap_items_buy_no_allowance(void **state)
+{
+    (void)state;
+    enum { BEYOND = 480 };
+    payers_open(BEYOND);
+    EXPECT(NOBODY, make_account("a", "EUR", false, -1), OK);
+    limits_make(IN_FORCE_MAX, "app:*", NULL);
+    for (uint32_t i = 0; i < FULL; i++) {
+        items[i] = pay(i < FULL - BEYOND ? "a" : payers[FULL - 1 - i], "shop", 1);
+    }
+    refused_check(APP, FULL);
+    const uint64_t hold = holds_make(1);
+    items[0] = change(KIND_RAISE, hold, 1); /* the survey now executes them */
+    refused_check(APP, FULL);
+}
+
+static void lowerings_under_the_keys_own_mandates_stop_at_the_cap(void **state)
+{
+    (void)state;
+    payers_open(1);
+    agent_make();
+    limits_make(IN_FORCE_MAX, "app:*", "app:agent");
+    const uint64_t hold = next_id++;
+    EXPECT(AGENT, make_hold(hold, payers[0], "shop", PLENTY, 3600), OK);
+    items_fill(FULL, KIND_LOWER, hold);
+    refused_check(APP, FULL);
+    posted_check(APP, 300, 300);
+}
+
+static void dated_wide_payments_stop_at_the_cap(void **state)
+{
+    (void)state;
+    payers_open(WIDE);
+    payments_fill(WIDE, LEGS_MAX);
+    items_date(WIDE);
+    refused_check(APP, WIDE);
+    posted_check(APP, 50, 50);
+}
+
+/* Without a limit, these mandates have no counters. */
+static void matching_mandates_and_their_givers_counts(void **state)
+{
+    (void)state;
+    static char names[IN_FORCE_MAX][16];
+    payers_open(WIDE);
+    agent_make();
+    for (uint32_t i = 0; i < IN_FORCE_MAX; i++) {
+        (void)snprintf(names[i], sizeof(names[i]), "app:m%u", i);
+        EXPECT(APP, make_mandate(names[i], "app:agent", "app:*", ""), OK);
+    }
+    payments_fill(WIDE, LEGS_MAX);
+    refused_check(AGENT, 100);
+    posted_check(AGENT, 10, 10);
+}
+
+static void the_batches_of_ordinary_businesses_fit(void **state)
+{
+    (void)state;
+    payers_open(FULL);
+    limits_make(3, "app:*", NULL);
+    payments_fill(FULL, 3);
+    posted_check(APP, FULL, FULL);
+    payments_fill(FULL, 1);
+    items_date(FULL);
+    posted_check(APP, FULL, FULL);
+    items_follow(FULL, holds_make(FULL), KIND_CAPTURE, 7);
+    posted_check(APP, FULL, FULL);
+    const uint64_t first = holds_make(WIDE);
+    for (uint32_t raises = 0; raises <= LONG_HOLD_CHANGES; raises++) {
+        items_follow(WIDE, first, KIND_RAISE, 1);
+        assert_int_equal(batch_do(APP, REQUEST_INDEPENDENT, WIDE), CODE_OK);
+    }
+    items_follow(WIDE, first, KIND_RELEASE, 0);
+    posted_check(APP, WIDE, WIDE);
+    for (uint32_t i = 0; i < FULL; i++) {
+        items[i] = pay("bank", payers[i], 1000);
+    }
+    posted_check(NOBODY, FULL, FULL);
+    payments_fill(FULL, 1);
+    for (uint32_t i = 0; i < FULL; i++) {
+        items[i].payment.up_to = items[i].payment.legs[0].up_to = true;
+    }
+    posted_check(APP, FULL, FULL);
+    limits_make(5, "app:*", NULL);
+    payments_fill(FULL, 1);
+    posted_check(APP, FULL, FULL);
+}
+
+static void wide_payments_and_their_refunds_fit_also_when_resent(void **state)
+{
+    (void)state;
+    payers_open(FULL);
+    limits_make(IN_FORCE_MAX, "bob", NULL);
+    payments_fill(FULL, 1);
+    posted_check(APP, FULL, FULL);
+    for (uint32_t i = 0; i < IN_FORCE_MAX; i++) {
+        char id[16];
+        (void)snprintf(id, sizeof(id), "app:l%u", i);
+        EXPECT(NOBODY, make_rule_end(id), OK);
+    }
+    const uint64_t first = next_id;
+    payments_fill(WIDE, LEGS_MAX);
+    posted_check(APP, WIDE, WIDE);
+    posted_check(APP, WIDE, 0);
+    items_follow(WIDE, first, KIND_REFUND, 0);
+    posted_check(APP, WIDE, WIDE);
+    driver_lead(&driver);
+    limits_make(IN_FORCE_MAX, "*", NULL);
+    posted_check(APP, WIDE, 0);
+}
+
+/* The last item has aborted the batch. Under the new rules, the others are far beyond the cap. */
+static void aborted_resend_check(uint32_t count)
+{
+    items[count - 1] = pay(payers[0], "nobody", 1);
+    for (uint32_t round = 0; round < 2; round++) {
+        struct call *call = batch_make(APP, REQUEST_ATOMIC, count);
+        driver_call(&driver, call);
+        assert_int_equal(call->request.code, CODE_OK);
+        assert_int_equal(call_code(call, 0), CODE_BATCH_ABORTED);
+        assert_int_equal(call_code(call, count - 1), CODE_ACCOUNT_NOT_FOUND);
+        call_free(call);
+        if (round == 0) {
+            limits_make(IN_FORCE_MAX, "app:*", NULL);
+            driver_lead(&driver);
+            driver.ledger->logs_checks = true;
+        }
+    }
+}
+
+static void a_resend_of_an_aborted_batch_executes_nothing(void **state)
+{
+    (void)state;
+    payers_open(WIDE);
+    const uint64_t hold = holds_make(1);
+    payments_fill(WIDE, 1);
+    items[0] = change(KIND_RAISE, hold, 1);
+    aborted_resend_check(WIDE);
+    const uint64_t rows = work_rows(driver.ledger);
+    items[WIDE - 1].payment.legs[0].amount++;
+    assert_int_equal(batch_do(APP, REQUEST_ATOMIC, WIDE), CODE_IDEMPOTENCY_MISMATCH);
+    assert_true(work_rows(driver.ledger) - rows < (uint64_t)WIDE * WORK_COMMAND_ROWS);
+}
+
+/* Release 0.6.2 finds too many counters, so it must get no check. */
+static void a_resend_gets_its_outcome_although_it_fits_no_entry_any_more(void **state)
+{
+    (void)state;
+    payers_open(WIDE);
+    payments_fill(WIDE, LEGS_MAX);
+    aborted_resend_check(WIDE);
+    struct call *call = batch_make(APP, REQUEST_ATOMIC, WIDE);
+    driver_submit(&driver, call);
+    const struct ledger_entry *entry = driver_verify(&driver);
+    assert_int_equal(entry->bytes.size, ENTRY_HEADER_BYTES);
+    (void)driver_apply_entry(&driver, entry);
+    call_free(call);
+}
+
+static void items_repeat(uint32_t count, struct command command)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        items[i] = command;
+    }
+}
+
+static void legs_that_are_not_sent_are_bounded(void **state)
+{
+    (void)state;
+    payers_open(LEGS_MAX);
+    payments_fill(LEGS_MAX, LEGS_MAX);
+    const uint64_t wide = next_id - LEGS_MAX;
+    posted_check(APP, 2, 2);
+    items_repeat(FULL, change(KIND_REFUND, wide, 0));
+    refused_check(APP, REPLAYS_FITTING + 1); /* the first is new, and counts like its replays */
+    posted_check(APP, REPLAYS_FITTING, 1);
+    posted_check(APP, REPLAYS_FITTING, 0);
+    refused_check(APP, REPLAYS_FITTING + 1);
+    posted_check(ADMIN, REPLAYS_FITTING + 1, 0);
+    posted_check(NOBODY, REPLAYS_FITTING + 1, 0);
+    items_repeat(FULL, make_payment(wide + 1, payers[0], "shop", 1));
+    assert_int_equal(batch_do(APP, REQUEST_ATOMIC, REPLAYS_FITTING), CODE_IDEMPOTENCY_MISMATCH);
+    refused_check(APP, REPLAYS_FITTING + 1);
+    /* A hidden payment counts as the widest, although it has one leg. */
+    items_repeat(FULL, make_payment(1, payers[0], "shop", 1));
+    refused_check(APP, REPLAYS_FITTING + 1);
+}
+
+/* A leader of release 0.6.2 logs such checks. */
+static void a_check_has_no_cap(void **state)
+{
+    (void)state;
+    payers_open(LEGS_MAX);
+    payments_fill(LEGS_MAX, LEGS_MAX);
+    const uint64_t wide = next_id - LEGS_MAX;
+    posted_check(APP, 1, 1);
+    items_repeat(FULL, change(KIND_REFUND, wide, 0));
+    posted_check(APP, 1, 1);
+    uint32_t verdicts[2];
+    for (uint32_t i = 0; i < 2; i++) {
+        struct call *call = batch_make(i == 0 ? APP : ADMIN, REQUEST_ATOMIC, FULL);
+        const struct execution execution = {.time_ns = driver.now_ns, .replicated = true};
+        check_ok(ledger_begin(driver.ledger));
+        check_ok(simulate_check(driver.ledger, &execution, call->request.bytes, &verdicts[i]));
+        call_free(call);
+    }
+    assert_int_equal(verdicts[0], verdicts[1]);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(payments_under_many_rules_stop_at_the_cap),
+        TEST(cheap_items_buy_no_allowance),
+        TEST(lowerings_under_the_keys_own_mandates_stop_at_the_cap),
+        TEST(dated_wide_payments_stop_at_the_cap),
+        TEST(matching_mandates_and_their_givers_counts),
+        TEST(the_batches_of_ordinary_businesses_fit),
+        TEST(wide_payments_and_their_refunds_fit_also_when_resent),
+        TEST(a_resend_of_an_aborted_batch_executes_nothing),
+        TEST(a_resend_gets_its_outcome_although_it_fits_no_entry_any_more),
+        TEST(legs_that_are_not_sent_are_bounded),
+        TEST(a_check_has_no_cap)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
