@@ -1,4 +1,4 @@
-"""What the topics `work`, `work_lists` and `mixed_limits` share."""
+"""What the topics `work`, `work_lists`, `atomic_work` and `mixed_limits` share."""
 import costly
 from releases import EIGHTH, release_build
 

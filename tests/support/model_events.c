@@ -139,6 +139,7 @@ static void trail_check(struct store_view *store, const struct user *viewer, uin
     for (uint64_t i = 1; i <= newest; i++) {
         const uint64_t seq = forward ? i : newest + 1 - i;
         if (seq == next) {
+            trail.looked = 0; /* the bound is for one page, and this reads the whole history */
             check_ok(trail_next(&trail, seq, &next));
         } else if (sight_seq(&store->view, viewer, seq) != SIGHT_NONE) {
             fail_msg("the trail of %s lacks seq %llu", viewer->id, (unsigned long long)seq);

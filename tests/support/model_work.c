@@ -27,16 +27,27 @@ static bool has_user(const struct model_command *command)
 bool model_is_refused_whole(const struct model_trial *trial)
 {
     const enum code code = trial->call->request.code;
-    if (!trial->call->answered || (code != CODE_OVERLOADED && code != CODE_BATCH_TOO_LARGE)) {
-        return false;
-    }
+    return trial->call->answered && (code == CODE_OVERLOADED || code == CODE_BATCH_TOO_LARGE);
+}
+
+/* One new item always fits, and a batch with a recorded refusal always gets that outcome. */
+void model_refusal_note(struct model_world *world, const struct model_trial *trial)
+{
+    const bool is_capped = trial->call->request.code == CODE_BATCH_TOO_LARGE;
+    uint32_t new_count = 0;
     uint32_t freeing = 0;
+    assert_true(trial->mode == REQUEST_ATOMIC && trial->placed == 0 && has_user(trial->commands));
     for (uint32_t i = 0; i < trial->count; i++) {
-        freeing += frees(&trial->commands[i]) && has_user(&trial->commands[i]) ? 1 : 0;
+        const struct model_record *kept = &world->model.records[trial->commands[i].payment->id];
+        /* A later request may have recorded it since the refusal. */
+        const bool is_new = kept->payment == NULL || kept->outcome.seq > trial->call->request.seq;
+        assert_true(is_new || kept->outcome.code == CODE_OK);
+        new_count += is_new ? 1 : 0;
+        freeing += is_new && frees(&trial->commands[i]) ? 1 : 0;
     }
-    assert_true(trial->mode == REQUEST_ATOMIC && trial->placed == 0);
-    assert_true(freeing > (code == CODE_BATCH_TOO_LARGE ? 1 : 0));
-    return true;
+    assert_true(is_capped ? new_count > 1 : freeing > 0);
+    world->refused_whole++;
+    world->capped += is_capped ? 1 : 0;
 }
 
 /* Finds a request that the entry is about to take, and checks what it overtakes. */

@@ -64,6 +64,7 @@ struct model_world {
     uint64_t compared, simulated, lost, unknown, restarts;
     uint64_t ended;                             /* holds, by themselves */
     uint64_t overtaken, put_off, refused_whole; /* requests, items and atomic batches */
+    uint64_t capped;                            /* of those batches: the ones that were too large */
     /* If set, it counts reads of LMDB, and no entry may read far more than it was charged. */
     uint64_t (*reads_count)(void);
     uint64_t by_code[CODE_VALUE_MAX + 1];
@@ -148,6 +149,8 @@ void model_part_run(struct model_world *world, const struct model_part *part,
                     const struct entry_header *header, struct model_outcome *outcomes);
 /* Whether an atomic batch was refused whole for its work. */
 bool model_is_refused_whole(const struct model_trial *trial);
+/* Checks and counts such a refusal. */
+void model_refusal_note(struct model_world *world, const struct model_trial *trial);
 /* Applies an entry on the leader, and compares what that reads with what was charged. */
 struct applied model_apply_measured(struct model_world *world, const struct model_flight *flight);
 

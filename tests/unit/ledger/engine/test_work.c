@@ -140,6 +140,25 @@ static void replays_submit(void)
                  count);
 }
 
+/* Dated payments of 64 legs, of which about 80 reach the cap. One may abort it before its resend.
+ */
+static void dated_submit(void)
+{
+    const uint32_t count = 70 + (uint32_t)model_below(&world, 40);
+    for (uint32_t i = 0; i < count; i++) {
+        items[i] = payment_make(WALLET, FUNDER, 1);
+        const uint64_t id = items[i].payment->id;
+        *items[i].payment = *wide[0].payment;
+        items[i].payment->id = id;
+        items[i].payment->effective_at_ns = 1;
+    }
+    if (model_one_in(&world, 2)) {
+        items[model_below(&world, count)].payment->legs[0].debit = PAYEE;
+    }
+    model_submit(&world, REQUEST_ATOMIC, items, count);
+    model_submit(&world, REQUEST_ATOMIC, items, count);
+}
+
 static void books_open(void)
 {
     for (int i = 0; i < 3; i++) {
@@ -181,6 +200,8 @@ static void costly_submit(void)
     const uint64_t what = model_below(&world, 12);
     if (what == 0) {
         hold_submit(hold);
+    } else if (what == 1 && model_one_in(&world, 3)) {
+        dated_submit();
     } else if (what < 7) {
         changes_submit(*hold);
     } else if (what < 9) {
@@ -211,9 +232,10 @@ static void no_entry_reads_far_more_than_it_was_charged(void **state)
     uint64_t overtaken = 0;
     uint64_t put_off = 0;
     uint64_t refused_whole = 0;
+    uint64_t capped = 0;
     uint64_t cut = 0;
     for (uint32_t history = 0;
-         history < HISTORIES || overtaken == 0 || put_off == 0 || refused_whole == 0 || cut == 0;
+         history < HISTORIES || overtaken == 0 || put_off == 0 || capped == 0 || cut == 0;
          history++) {
         assert_true(history < HISTORIES_MAX);
         model_engine_open(&world, IDS_MAX);
@@ -239,6 +261,7 @@ static void no_entry_reads_far_more_than_it_was_charged(void **state)
         overtaken += world.overtaken;
         put_off += world.put_off;
         refused_whole += world.refused_whole;
+        capped += world.capped;
         model_engine_close(&world);
     }
     (void)printf("  overtaken %llu, put off %llu, refused whole %llu, cut by a failover %llu\n",

@@ -1,0 +1,99 @@
+"""The caps on an atomic batch beside release 0.6.2, which has none. A resend gets its outcome."""
+import costly
+from client import new_id
+from harness import case
+from releases import NINTH
+from restricted_users import logged_in, user_params
+from work_cluster import DISPUTE, PATIENT, opened
+
+BEYOND_CAP, WITHIN_CAP = 500, 300  # payments under 64 rules
+REPLAYS_FITTING = 2080  # of a refund with 64 legs
+
+
+async def send(client, items):
+    reply = await client.reply("payment.batch", {"mode": "atomic", "results": "refused",
+                                                 "items": items}, 60)
+    return reply.get("result") or reply["error"]
+
+
+def payments(count):
+    return [costly.pay(new_id()) for _ in range(count)]
+
+
+def codes(result):
+    return [one["error"]["data"]["code"] for one in result["refused"]]
+
+
+def aborting(cluster, count):
+    """The raise makes the leader execute each item while it surveys the batch."""
+    hold, = costly.raised_holds(cluster, 1, 1)
+    return [{"id": new_id(), "raise": hold, "amount": "1"}, *payments(count - 2),
+            costly.pay(new_id(), credit="careless:none")]
+
+
+async def check_outcomes(client, posted, aborted):
+    for items in posted:
+        assert (await send(client, items)).get("replayed") == len(items)
+    for items in aborted:
+        assert codes(await send(client, items)) == \
+            ["batch_aborted"] * (len(items) - 1) + ["account_not_found"]
+
+
+async def check_refusal(cluster, client, items):
+    seq = costly.call(cluster, "ledger.info")["seq"]
+    error = await send(client, items)
+    assert error["data"]["code"] == "batch_too_large" and "rules" in error["message"], error
+    assert not error["data"]["retryable"] and not error["data"]["recorded"], error
+    assert costly.call(cluster, "ledger.info")["seq"] == seq
+
+
+async def upgrade_and_resend(run, top):
+    cluster = await opened(run, old=(1, 2), release=NINTH, top=top)
+    costly.call(cluster, "user.create", **user_params("careless", accounts=["careless:*"]))
+    wide = costly.replays(cluster)["params"]["items"]
+    client = await logged_in(run, cluster, "careless", 3)
+    posted, aborted = [payments(2000)], [aborting(cluster, 2000)]
+    assert (await send(client, posted[0]))["posted"] == 2000
+    await check_outcomes(client, posted, aborted)
+
+    # The new follower applies and confirms what the old leader accepts beyond both caps.
+    costly.rules_create(cluster, costly.RULES)
+    await cluster.wait_equal()
+    assert (await cluster.terminate(2, 20))[0] == 0
+    posted.append(payments(BEYOND_CAP))
+    aborted.append(aborting(cluster, BEYOND_CAP))
+    assert (await send(client, posted[1]))["posted"] == BEYOND_CAP
+    await check_outcomes(client, [], aborted[1:])
+    await check_outcomes(client, [posted[1], wide[:REPLAYS_FITTING + 1]], aborted[1:])
+
+    # The old follower confirms the new leader, and relays its refusals.
+    await cluster.lead(3)
+    client = await logged_in(run, cluster, "careless", 1)
+    await check_outcomes(client, [*posted, wide[:REPLAYS_FITTING]], aborted[1:])
+    assert (await send(client, payments(BEYOND_CAP)))["data"]["code"] == "batch_too_large"
+
+    cluster.start(2)
+    await cluster.wait_equal()
+    cluster.kill(1)
+    cluster.start(1)
+    cluster.kill(3)
+    await cluster.wait_leader(but=3)
+    client = await logged_in(run, cluster, "careless", await cluster.follower())
+    await check_outcomes(client, posted, aborted)
+    new = payments(BEYOND_CAP)
+    await check_refusal(cluster, client, new)
+    await check_refusal(cluster, client, wide[:REPLAYS_FITTING + 1])
+    assert (await send(client, new[:WITHIN_CAP]))["posted"] == WITHIN_CAP
+    cluster.start(3)
+    await cluster.wait_equal()
+    assert not any(DISPUTE in cluster.log_text(number) for number in cluster.nodes)
+
+
+@case(120)
+async def resends_get_their_outcomes_after_an_upgrade_and_a_failover(run):
+    await upgrade_and_resend(run, PATIENT)
+
+
+@case(120)
+async def both_releases_confirm_each_other_beyond_the_caps(run):
+    await upgrade_and_resend(run, PATIENT + "confirm_results = true")
