@@ -104,7 +104,7 @@ static void refused_check(uint64_t user, uint32_t count)
 static void payments_under_many_rules_stop_at_the_cap(void **state)
 {
     (void)state;
-    enum { FITTING = 400, BEYOND = 480 };
+    enum { FITTING = 440, BEYOND = 480 };
     payers_open(FULL);
     limits_make(IN_FORCE_MAX, "app:*", NULL);
     payments_fill(FULL, 1);
@@ -117,6 +117,29 @@ static void payments_under_many_rules_stop_at_the_cap(void **state)
     posted_check(ADMIN, BEYOND, BEYOND);
     payments_fill(BEYOND, 1);
     posted_check(NOBODY, BEYOND, BEYOND);
+}
+
+/* The table in docs/reference/limits.md#atomic-batches, whose sizes are rounded down. */
+static void the_sizes_of_the_manual_fit(void **state)
+{
+    (void)state;
+    static const struct {
+        uint32_t limits, legs;
+        bool dated;
+        uint32_t count;
+    } sizes[] = {{0, 3, true, 3400}, {0, LEGS_MAX, true, 90}, {4, 1, true, FULL},
+                 {8, 1, true, 3500}, {12, 1, false, FULL},    {16, 1, false, 3400}};
+    payers_open(FULL);
+    for (size_t i = 0; i < ARRAY_COUNT(sizes); i++) {
+        const uint32_t beyond = sizes[i].count < FULL ? sizes[i].count * 11 / 10 : FULL;
+        limits_make(sizes[i].limits - limits_count, "app:*", NULL);
+        payments_fill(beyond, sizes[i].legs);
+        items_date(sizes[i].dated ? beyond : 0);
+        if (beyond > sizes[i].count) {
+            refused_check(APP, beyond);
+        }
+        posted_check(APP, sizes[i].count, sizes[i].count);
+    }
 }
 
 static void cheap_items_buy_no_allowance(void **state)
@@ -155,7 +178,6 @@ static void dated_wide_payments_stop_at_the_cap(void **state)
     payments_fill(WIDE, LEGS_MAX);
     items_date(WIDE);
     refused_check(APP, WIDE);
-    posted_check(APP, 50, 50);
 }
 
 /* Without a limit, these mandates have no counters. */
@@ -201,9 +223,6 @@ static void the_batches_of_ordinary_businesses_fit(void **state)
     for (uint32_t i = 0; i < FULL; i++) {
         items[i].payment.up_to = items[i].payment.legs[0].up_to = true;
     }
-    posted_check(APP, FULL, FULL);
-    limits_make(5, "app:*", NULL);
-    payments_fill(FULL, 1);
     posted_check(APP, FULL, FULL);
 }
 
@@ -332,6 +351,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(payments_under_many_rules_stop_at_the_cap),
+        TEST(the_sizes_of_the_manual_fit),
         TEST(cheap_items_buy_no_allowance),
         TEST(lowerings_under_the_keys_own_mandates_stop_at_the_cap),
         TEST(dated_wide_payments_stop_at_the_cap),
