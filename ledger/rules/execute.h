@@ -72,6 +72,12 @@ static inline uint32_t work_usual_rows(const struct command *command)
            (has_original ? WORK_ORIGINAL_ROWS : 0);
 }
 
+/* What the view has done so far, for ATOMIC_EXTRA_ROWS_MAX. */
+static inline uint64_t work_atomic_rows(const struct view *view)
+{
+    return view->rows_read + view->walk_rows;
+}
+
 static inline uint64_t work_extra_rows(const struct command *command, uint64_t rows)
 {
     const uint32_t usual = work_usual_rows(command);

@@ -170,6 +170,7 @@ static uint64_t record_restore(struct restoring *restoring, uint64_t seq, u128 r
     struct command command;
     struct payment *freed = &command.payment;
     struct text form;
+    restoring->view->walk_rows += 1 + WORK_WALKED_LEG_ROWS * restoring->legs_count;
     if (!state_record(restoring->view, seq, &then, &form)) {
         return 0;
     }

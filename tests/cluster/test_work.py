@@ -20,7 +20,7 @@ from work_cluster import DISPUTE, PATIENT, opened, pages, rows
 
 BATCH, SIMULATE = "payment.batch", "payment.simulate"
 FUNDS = 10 ** 6
-UNDER_CAP, OVER_CAP, OVER_ATOMIC_CAP = 20, 64, 110  # lowerings; a simulation has the lower cap
+UNDER_CAP, OVER_CAP = 20, 64  # lowerings
 CONFIRMING = PATIENT + "confirm_results = true"
 ARRAYS, ARRAY_CALLS = 14, 64  # in flight together
 ATTEMPTS = 10
@@ -276,7 +276,7 @@ async def confirming_nodes_dispute_nothing(run):
         await asyncio.gather(*(overdraw(one, wallet, stale=True) for one in followers))
     await abort_and_resend(client, wallet.aborting(UNDER_CAP), overdraw_followers)
     # Beyond the cap, which applies neither to this sender nor to the nodes that confirm.
-    await abort_and_resend(await run.client(cluster, 2), wallet.aborting(OVER_ATOMIC_CAP))
+    await abort_and_resend(await run.client(cluster, 2), wallet.aborting(OVER_CAP))
 
     async def replay():
         for mode in ("independent", "atomic"):
@@ -310,7 +310,7 @@ async def mixed_cluster(run, old):
         else:
             assert await free_among_replays(client, wallet, run, replays) == 0
         # New nodes must confirm what an old leader does beyond their own cap.
-        await abort_and_resend(client, wallet.aborting(5 if limits else OVER_ATOMIC_CAP))
+        await abort_and_resend(client, wallet.aborting(5 if limits else OVER_CAP))
         await wallet.check(client)
     await asyncio.gather(work(wallets[1], 2), work(wallets[2], 3))
     await check_agreement(cluster, term)
@@ -366,8 +366,7 @@ async def the_cap_does_not_follow_the_budget(run):
     forms = [(BATCH, "atomic"), (SIMULATE, "atomic"), (SIMULATE, "independent")]
     # The first request finds a full budget. Each later one is admitted as soon as any is left.
     for method, mode in forms:
-        items = wallet.lowerings(OVER_ATOMIC_CAP if method == BATCH else OVER_CAP)
-        error = (await admitted(client, method, mode, items)).get("error")
+        error = (await admitted(client, method, mode, wallet.lowerings(OVER_CAP))).get("error")
         assert error and error["data"]["code"] == "batch_too_large", (method, mode, error)
         assert error["data"]["retryable"] is False, error
     await overdraw(client, wallet)
@@ -402,10 +401,9 @@ async def administrators_and_clients_without_a_key_have_no_limit(run):
     await overdraw(await logged_in(run, cluster, "careless", 1), wallet)
     for client in (await logged_in(run, cluster, "ann", 2), await run.client(cluster, 2)):
         for method, mode in itertools.product((SIMULATE, BATCH), ("atomic", "independent")):
-            count = OVER_ATOMIC_CAP if method == BATCH else OVER_CAP
-            items = wallet.lowerings(count)
+            items = wallet.lowerings(OVER_CAP)
             reply = await ask(client, method, mode, items)
-            assert "result" in reply and codes_of(reply["result"], count) == ["ok"] * count, \
+            assert "result" in reply and codes_of(reply["result"], OVER_CAP) == ["ok"] * OVER_CAP, \
                 (method, mode, reply)
             wallet.expected(items if method == BATCH else [])
     await wallet.check(client)

@@ -17,7 +17,7 @@ enum {
     WALLETS = 2,
     FUNDS = 100000, /* each wallet's overdraft, and the limit of the rule */
     UNDER_CAP = 4,  /* lowerings */
-    OVER_CAP = 330, /* for a hold with at least 350 records */
+    OVER_CAP = 160, /* for a hold with at least 350 records */
     SIMULATED_MAX = 64,
     SMALL_PER_ATTEMPT = 6,
     ATTEMPTS_MAX = 1 << 14,

@@ -80,6 +80,16 @@ static uint64_t holds_make(uint32_t count)
     return first;
 }
 
+static uint64_t raised_holds_make(uint32_t count, uint32_t raises)
+{
+    const uint64_t first = holds_make(count);
+    for (; raises > 0; raises--) {
+        items_follow(count, first, KIND_RAISE, 1);
+        assert_int_equal(batch_do(APP, REQUEST_INDEPENDENT, count), CODE_OK);
+    }
+    return first;
+}
+
 static void posted_check(uint64_t user, uint32_t count, uint32_t new_count)
 {
     const uint64_t seq = driver_seq(&driver);
@@ -180,6 +190,37 @@ static void dated_wide_payments_stop_at_the_cap(void **state)
     refused_check(APP, WIDE);
 }
 
+/* Each release reads fewer rows than is usual for it, but those of its raises take longer. */
+static void the_raises_of_holds_weigh_more_than_other_rows(void **state)
+{
+    (void)state;
+    payers_open(WIDE);
+    limits_make(1, "bob", NULL);
+    items_follow(WIDE, raised_holds_make(WIDE, 45), KIND_RELEASE, 0);
+    refused_check(APP, WIDE);
+}
+
+/* Each batch reads well over a second's worth, and the second one begins in debt. */
+static void a_request_leaves_at_most_two_seconds_of_debt(void **state)
+{
+    (void)state;
+    enum { COUNT = 2000 };
+    payers_open(COUNT + 1);
+    limits_make(3, "app:*", NULL);
+    const uint64_t first = raised_holds_make(COUNT + 1, LONG_HOLD_CHANGES + 1);
+    items_follow(COUNT, first, KIND_RELEASE, 0);
+    items[COUNT - 1] = pay(payers[0], "nobody", 1);
+    for (uint32_t i = 0; i < 2; i++) {
+        assert_int_equal(batch_do(APP, REQUEST_ATOMIC, COUNT), CODE_ACCOUNT_NOT_FOUND);
+        items[COUNT - 1] = pay(payers[0], "nobody", 1);
+        driver.now_ns += i == 0 ? SECOND_NS / 2 : 0;
+    }
+    driver.now_ns += SECOND_NS - SECOND_NS / 100;
+    EXPECT(APP, change(KIND_RELEASE, first + COUNT, 0), OVERLOADED);
+    driver.now_ns += SECOND_NS / 100;
+    EXPECT(APP, change(KIND_RELEASE, first + COUNT, 0), OK);
+}
+
 /* Without a limit, these mandates have no counters. */
 static void matching_mandates_and_their_givers_counts(void **state)
 {
@@ -208,12 +249,7 @@ static void the_batches_of_ordinary_businesses_fit(void **state)
     posted_check(APP, FULL, FULL);
     items_follow(FULL, holds_make(FULL), KIND_CAPTURE, 7);
     posted_check(APP, FULL, FULL);
-    const uint64_t first = holds_make(WIDE);
-    for (uint32_t raises = 0; raises <= LONG_HOLD_CHANGES; raises++) {
-        items_follow(WIDE, first, KIND_RAISE, 1);
-        assert_int_equal(batch_do(APP, REQUEST_INDEPENDENT, WIDE), CODE_OK);
-    }
-    items_follow(WIDE, first, KIND_RELEASE, 0);
+    items_follow(WIDE, raised_holds_make(WIDE, LONG_HOLD_CHANGES + 1), KIND_RELEASE, 0);
     posted_check(APP, WIDE, WIDE);
     for (uint32_t i = 0; i < FULL; i++) {
         items[i] = pay("bank", payers[i], 1000);
@@ -318,6 +354,13 @@ static void legs_that_are_not_sent_are_bounded(void **state)
     refused_check(APP, REPLAYS_FITTING + 1);
     posted_check(ADMIN, REPLAYS_FITTING + 1, 0);
     posted_check(NOBODY, REPLAYS_FITTING + 1, 0);
+    items[0] = change(KIND_REFUND, wide + 1, 1); /* amounts are no legs */
+    items[0].payment.short_form = false;
+    for (; items[0].payment.legs_count < LEGS_MAX; items[0].payment.legs_count++) {
+        items[0].payment.legs[items[0].payment.legs_count].amount = 1;
+    }
+    items_repeat(FULL, items[0]);
+    refused_check(APP, REPLAYS_FITTING + 1);
     items_repeat(FULL, make_payment(wide + 1, payers[0], "shop", 1));
     assert_int_equal(batch_do(APP, REQUEST_ATOMIC, REPLAYS_FITTING), CODE_IDEMPOTENCY_MISMATCH);
     refused_check(APP, REPLAYS_FITTING + 1);
@@ -355,6 +398,8 @@ int main(void)
         TEST(cheap_items_buy_no_allowance),
         TEST(lowerings_under_the_keys_own_mandates_stop_at_the_cap),
         TEST(dated_wide_payments_stop_at_the_cap),
+        TEST(the_raises_of_holds_weigh_more_than_other_rows),
+        TEST(a_request_leaves_at_most_two_seconds_of_debt),
         TEST(matching_mandates_and_their_givers_counts),
         TEST(the_batches_of_ordinary_businesses_fit),
         TEST(wide_payments_and_their_refunds_fit_also_when_resent),

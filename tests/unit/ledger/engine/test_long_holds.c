@@ -146,8 +146,9 @@ static void atomic_batches_and_simulations_stop_at_a_fixed_cap(void **state)
     items_fill(BATCH_ITEMS_MAX, KIND_LOWER, hold);
     const uint64_t rows = work_rows(driver.ledger);
     assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, BATCH_ITEMS_MAX), CODE_BATCH_TOO_LARGE);
-    assert_true(work_rows(driver.ledger) - rows < 2 * ATOMIC_EXTRA_ROWS_MAX);
+    assert_true(work_rows(driver.ledger) - rows < 2 * LONG_HOLD_REQUEST_ROWS);
     assert_int_equal(driver_seq(&driver), seq);
+    overdraw();
     assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, BATCH_ITEMS_MAX), CODE_OVERLOADED);
     assert_int_equal(simulation(ALICE, REQUEST_INDEPENDENT, 64), CODE_OVERLOADED);
     /* Each of these overdraws the little that the budget has regained. */
@@ -163,20 +164,7 @@ static void atomic_batches_and_simulations_stop_at_a_fixed_cap(void **state)
         EXPECT(ALICE, change(KIND_LOWER, hold, 1), OVERLOADED);
     }
     driver.now_ns += SECOND_NS + SECOND_NS / 10;
-    assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, 3 * CAPPED), CODE_OK);
-}
-
-/* Each batch reads two seconds' worth, and all but the first begin with a debt of one second. */
-static void a_request_leaves_at_most_two_seconds_of_debt(void **state)
-{
-    (void)state;
-    for (uint32_t i = 0; i < 3; i++) {
-        items_fill(BATCH_ITEMS_MAX, KIND_LOWER, hold);
-        assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, BATCH_ITEMS_MAX), CODE_BATCH_TOO_LARGE);
-        driver.now_ns += SECOND_NS - SECOND_NS / 100;
-        EXPECT(ALICE, change(KIND_LOWER, hold, 1), OVERLOADED);
-        driver.now_ns += SECOND_NS / 100;
-    }
+    assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, CAPPED), CODE_OK);
 }
 
 /* Captures are not executed while a batch is surveyed, and a raise comes between them and the rest.
@@ -333,7 +321,6 @@ int main(void)
         TEST(a_resent_batch_gets_through_and_pays_with_the_freed_money),
         TEST(replays_are_never_refused),
         TEST(atomic_batches_and_simulations_stop_at_a_fixed_cap),
-        TEST(a_request_leaves_at_most_two_seconds_of_debt),
         TEST(an_aborted_batch_of_captures_is_charged),
         TEST(a_single_request_is_never_refused_for_good),
         TEST(an_ended_hold_is_not_examined),
