@@ -83,7 +83,7 @@ static enum client_exit capture_find(struct console *console, struct uuid *origi
     if (end != CLIENT_DONE) {
         return end;
     }
-    if (captures.count > 1 || captures.more) {
+    if (captures.count > 1) {
         return console_usage(
             console,
             "PAYMENT: the hold was captured in parts. Add --all-captures, or refund each capture "

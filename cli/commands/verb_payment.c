@@ -69,31 +69,35 @@ bool payment_captured(const struct value *payment)
     return captured || text_equal(member_text(payment, "status"), TEXT("captured"));
 }
 
+static void capture_take(void *data, const struct value *row)
+{
+    struct captures *captures = data;
+    if (captures->count < CAPTURES_SHOWN_MAX &&
+        text_equal(member_text(row, "kind"), TEXT("capture")) &&
+        uuid_parse(member_text(row, "id"), &captures->ids[captures->count])) {
+        captures->count++;
+    }
+}
+
 enum client_exit payment_captures(struct console *console, const struct uuid *hold,
                                   struct captures *captures)
 {
     char id[UUID_TEXT_BYTES];
-    struct reply reply;
-    struct json_writer writer = console_params(console);
+    char params[64];
     uuid_format(hold, id);
-    json_field_string(&writer, "original", id);
-    enum client_exit end = console_read_mode(console, &writer);
-    json_object_close(&writer);
-    if (end == CLIENT_DONE) {
-        end = console_call(console, "payment.list", &reply);
-    }
+    const int size = snprintf(params, sizeof(params), "\"original\":\"%s\"", id);
+    const struct list list = {.method = "payment.list",
+                              .rows = "payments",
+                              .params = {params, (size_t)size},
+                              .row = capture_take,
+                              .data = captures,
+                              .is_input = true};
+    captures->count = 0;
+    const enum client_exit end = list_run(console, &list);
     if (end != CLIENT_DONE) {
         return end;
     }
-    *captures = (struct captures){.more = member_text(reply.result, "cursor").size > 0};
-    for (const struct value *row = value_first(member(reply.result, "payments"));
-         row != NULL && captures->count < CAPTURES_SHOWN_MAX; row = value_next(row)) {
-        if (text_equal(member_text(row, "kind"), TEXT("capture")) &&
-            uuid_parse(member_text(row, "id"), &captures->ids[captures->count])) {
-            captures->count++;
-        }
-    }
-    return captures->count > 0 || captures->more
+    return captures->count > 0
                ? CLIENT_DONE
                : console_fail(console, "the node's response has no capture of %s", id);
 }

@@ -158,7 +158,6 @@ enum { CAPTURES_SHOWN_MAX = 64 };
 /* The newest captures of a hold. */
 struct captures {
     uint32_t count;
-    bool more; /* there may be older ones */
     struct uuid ids[CAPTURES_SHOWN_MAX];
 };
 

@@ -3,6 +3,8 @@
 #include "cli/console/books.h"
 #include "cli/rpc/ask.h"
 
+enum { CURSOR_BYTES_MAX = 256 };
+
 static void request_write(void *data, uint64_t number, struct buffer *params)
 {
     const struct refund_date *refund = (const struct refund_date *)data + number;
@@ -11,24 +13,60 @@ static void request_write(void *data, uint64_t number, struct buffer *params)
     write_format(params, "{\"%s\":\"%s\"}", refund->all_captures ? "original" : "id", id);
 }
 
-static bool response_read(void *data, uint64_t number, const struct reply *reply)
+/* Takes a sale or a page of captures. *earliest_ns is the earliest sale of the pages so far. */
+static void result_take(struct refund_date *refund, const struct value *result,
+                        int64_t *earliest_ns)
 {
-    struct refund_date *refund = (struct refund_date *)data + number;
     const bool is_list = refund->all_captures;
-    int64_t earliest_ns = INT64_MAX;
-    for (const struct value *sale = is_list ? value_first(member(reply->result, "payments"))
-                                            : reply->result;
+    for (const struct value *sale = is_list ? value_first(member(result, "payments")) : result;
          sale != NULL; sale = is_list ? value_next(sale) : NULL) {
         const char *field = member(sale, "effective_at") != NULL ? "effective_at" : "time";
         int64_t time_ns = 0;
         if (text_equal(member_text(sale, "status"), TEXT("posted")) &&
             !text_equal(member_text(sale, "kind"), TEXT("refund")) &&
-            time_parse(member_text(sale, field), &time_ns) && time_ns < earliest_ns) {
-            refund->sale_ns = earliest_ns = time_ns;
+            time_parse(member_text(sale, field), &time_ns) && time_ns < *earliest_ns) {
+            refund->sale_ns = *earliest_ns = time_ns;
             refund->sale_known = true;
         }
     }
+}
+
+static bool response_read(void *data, uint64_t number, const struct reply *reply)
+{
+    struct refund_date *refund = (struct refund_date *)data + number;
+    int64_t earliest_ns = INT64_MAX;
+    refund->has_pages = member_text(reply->result, "cursor").size > 0;
+    result_take(refund, reply->result, &earliest_ns);
     return true;
+}
+
+static bool pages_read(struct caller *caller, struct refund_date *refund)
+{
+    char cursor[CURSOR_BYTES_MAX] = "";
+    int64_t earliest_ns = INT64_MAX;
+    bool is_read = true;
+    struct buffer params;
+    buffer_init(&params, MESSAGE_BYTES_MAX);
+    do {
+        struct reply reply;
+        buffer_clear(&params);
+        struct json_writer writer = json_writer_of(&params);
+        json_object_open(&writer);
+        json_field_uuid(&writer, "original", &refund->original);
+        json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
+        if (cursor[0] != '\0') {
+            json_field_string(&writer, "cursor", cursor);
+        }
+        json_object_close(&writer);
+        const struct text text = {(const char *)params.data, params.size};
+        is_read = !params.failed && caller_call(caller, "payment.list", text, &reply) == CALL_DONE;
+        const struct value *page = is_read ? reply.result : NULL;
+        const struct text next = member_text(page, "cursor");
+        result_take(refund, page, &earliest_ns);
+        (void)snprintf(cursor, sizeof(cursor), "%.*s", (int)next.size, next.data);
+    } while (cursor[0] != '\0');
+    buffer_deinit(&params);
+    return is_read;
 }
 
 /* Ledger time is read last, so that no undated sale is later than *now_ns. */
@@ -44,6 +82,11 @@ static bool sales_read(struct caller *caller, struct refund_date *refunds, uint3
         ask.data = &refunds[begin];
         ask.count = end - begin;
         if (ask_run(&ask) != CALL_DONE) {
+            return false;
+        }
+    }
+    for (struct refund_date *refund = refunds; refund < refunds + count; refund++) {
+        if (refund->has_pages && !pages_read(caller, refund)) {
             return false;
         }
     }

@@ -8,6 +8,7 @@ struct refund_date {
     struct uuid original;
     bool all_captures;          /* the original is a hold, and its earliest capture is the sale */
     bool sale_known;            /* the caller sets it for a sale that the ledger may not have yet */
+    bool has_pages;             /* private: the hold's payments did not fit in one page */
     int64_t refund_ns, sale_ns; /* effective times; 0: the present ledger time */
     uint64_t line;              /* in a file, or 0 */
 };

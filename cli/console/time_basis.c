@@ -89,18 +89,20 @@ static void balance_take(struct comparison *comparison, enum basis basis, const 
     }
 }
 
-/* One account is the first of those that have its id as their prefix. */
+/*
+ * One account is the first of those that have its id as their prefix. A read stops at the exact
+ * bound, because an account that only one basis has read would seem to differ.
+ */
 static bool balances_read(struct comparison *comparison, enum basis basis)
 {
     const char *account = comparison->account;
     const char *prefix =
         account != NULL ? account : args_value(&comparison->console->args, "--prefix", 0);
-    const uint32_t count_max = account != NULL ? 1 : COMPARED_ACCOUNTS_MAX;
+    uint32_t left = account != NULL ? 1 : COMPARED_ACCOUNTS_MAX;
     char cursor[CURSOR_BYTES_MAX] = "";
-    uint32_t count = 0;
     do {
         struct json_writer writer = console_params(comparison->console);
-        json_field_unsigned(&writer, "limit", account != NULL ? 1 : LIST_ITEMS_MAX);
+        json_field_unsigned(&writer, "limit", left < LIST_ITEMS_MAX ? left : LIST_ITEMS_MAX);
         if (prefix != NULL && prefix[0] != '\0') {
             json_field_string(&writer, "prefix", prefix);
         }
@@ -117,14 +119,14 @@ static bool balances_read(struct comparison *comparison, enum basis basis)
         if (page == NULL) {
             return false;
         }
-        for (const struct value *row = value_first(member(page, "accounts")); row != NULL;
-             row = value_next(row)) {
+        for (const struct value *row = value_first(member(page, "accounts"));
+             row != NULL && left > 0; row = value_next(row)) {
             balance_take(comparison, basis, row);
+            left--;
         }
         const struct text next = member_text(page, "cursor");
         (void)snprintf(cursor, sizeof(cursor), "%.*s", (int)next.size, next.data);
-        count += LIST_ITEMS_MAX;
-    } while (cursor[0] != '\0' && count < count_max);
+    } while (cursor[0] != '\0' && left > 0);
     comparison->is_cut = comparison->is_cut || (account == NULL && cursor[0] != '\0');
     return !comparison->balances.failed;
 }

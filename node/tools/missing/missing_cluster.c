@@ -10,8 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { CURSOR_BYTES = 64 };
-
 /* Does the cluster have the record that this ledger has at a seq? */
 enum standing_there { THERE, NOT_THERE, NOT_ASKED, ASK_FAILED };
 
@@ -136,9 +134,8 @@ bool missing_event(struct missing *missing, uint64_t seq, const struct value **e
     return page != NULL;
 }
 
-/* Asks for the page at the cursor, and moves the cursor on. NULL: an error was told. */
-static const struct value *page_next(struct missing *missing, struct json_writer *question,
-                                     char cursor[CURSOR_BYTES])
+const struct value *missing_page(struct missing *missing, struct json_writer *question,
+                                 char cursor[CURSOR_BYTES])
 {
     json_field_unsigned(question, "limit", LIST_ITEMS_MAX);
     if (cursor[0] != '\0') {
@@ -164,7 +161,7 @@ bool missing_events(struct missing *missing, uint64_t from, const char *const *t
             json_string(&writer, types[i]);
         }
         json_array_close(&writer);
-        const struct value *page = page_next(missing, &writer, cursor);
+        const struct value *page = missing_page(missing, &writer, cursor);
         const struct value *events = value_member(page, "events");
         const struct value *is_end = value_member(page, "end");
         if (events == NULL || is_end == NULL || !value_boolean(is_end, &end)) {
@@ -324,7 +321,7 @@ static bool cluster_scale(struct missing *missing, struct text code, int64_t *sc
     char cursor[CURSOR_BYTES] = "";
     do {
         struct json_writer writer = missing_question(missing, "currency.list");
-        const struct value *page = page_next(missing, &writer, cursor);
+        const struct value *page = missing_page(missing, &writer, cursor);
         if (page == NULL) {
             return false;
         }

@@ -127,16 +127,20 @@ bool missing_hold_expired(struct missing *missing, const struct payment *payment
         !text_equal(missing_text(found, "status"), TEXT("refused"))) {
         return true; /* the cluster has this payment already */
     }
-    struct json_writer writer = missing_question(missing, "payment.list");
-    json_field_uuid(&writer, "original", &payment->original);
-    const struct value *answer = missing_answer(missing, &writer);
-    found = value_first(value_member(value_member(answer, "result"), "payments"));
-    while (found != NULL && (text_equal(missing_text(found, "kind"), TEXT("refund")) ||
-                             value_member(found, "force") != NULL)) {
-        found = value_next(found);
-    }
+    char cursor[CURSOR_BYTES] = "";
+    const struct value *page = NULL;
+    do {
+        struct json_writer writer = missing_question(missing, "payment.list");
+        json_field_uuid(&writer, "original", &payment->original);
+        page = missing_page(missing, &writer, cursor);
+        found = value_first(value_member(page, "payments"));
+        while (found != NULL && (text_equal(missing_text(found, "kind"), TEXT("refund")) ||
+                                 value_member(found, "force") != NULL)) {
+            found = value_next(found);
+        }
+    } while (found == NULL && cursor[0] != '\0');
     *expired = text_equal(missing_text(found, "status"), TEXT("expired"));
-    return answer != NULL;
+    return page != NULL;
 }
 
 /* ---- detached captures and their refunds ---------------------------------------------------- */

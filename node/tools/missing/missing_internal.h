@@ -32,6 +32,13 @@ struct json_writer missing_question(struct missing *missing, const char *method)
 /* Closes and sends it. The answer, with a result or `not_found`; NULL: an error was told. */
 const struct value *missing_answer(struct missing *missing, struct json_writer *question);
 
+enum { CURSOR_BYTES = 64 };
+
+/* Sends a list request for the page at the cursor, and advances the cursor, which is empty at both
+ * ends. NULL: an error was printed, or nothing was found. */
+const struct value *missing_page(struct missing *missing, struct json_writer *question,
+                                 char cursor[CURSOR_BYTES]);
+
 /* A text of an answer; empty where it is not there. */
 struct text missing_text(const struct value *object, const char *name);
 
