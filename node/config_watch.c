@@ -26,7 +26,7 @@ struct config_watch {
     char logged[CREDENTIALS_ERROR_BYTES];
     struct tls_ends in_use; /* a copy for the errand */
     /* What the errand found. */
-    bool is_valid;
+    enum credentials_verdict verdict; /* CREDENTIALS_INVALID also for an invalid cluster.conf */
     struct config fresh;
     struct credentials found;
     char error[CREDENTIALS_ERROR_BYTES];
@@ -80,10 +80,12 @@ static const char *misplaced_find(const struct config *config)
 static void files_read(struct node *node)
 {
     struct config_watch *watch = node->config_watch;
-    watch->is_valid = config_load(&watch->fresh, node->config->path, node->id, watch->error,
-                                  sizeof(watch->error)) == STATUS_OK &&
-                      credentials_read(&watch->fresh, &watch->in_use, &watch->found, watch->error);
-    if (watch->is_valid) {
+    const bool is_loaded = config_load(&watch->fresh, node->config->path, node->id, watch->error,
+                                       sizeof(watch->error)) == STATUS_OK;
+    watch->verdict =
+        is_loaded ? credentials_read(&watch->fresh, &watch->in_use, &watch->found, watch->error)
+                  : CREDENTIALS_INVALID;
+    if (watch->verdict == CREDENTIALS_GOOD) {
         watch->misplaced = misplaced_find(&watch->fresh);
     }
 }
@@ -92,7 +94,7 @@ static void files_read(struct node *node)
 static enum config_state state_find(const struct node *node, struct config_watch *watch)
 {
     const struct config *now = node->config;
-    if (!watch->is_valid) {
+    if (watch->verdict != CREDENTIALS_GOOD) {
         return CONFIG_INVALID;
     }
     if (!config_same_cluster(now, &watch->fresh)) {
@@ -125,7 +127,9 @@ static void state_publish(struct node *node)
     }
     const enum config_state state = state_find(node, watch);
     if (state == CONFIG_INVALID && strcmp(watch->error, watch->logged) != 0) {
-        log_warn(PART, "the next start would fail: %s", watch->error);
+        log_warn(PART, "%s would fail: %s",
+                 watch->verdict == CREDENTIALS_UNVERIFIED ? "a reload" : "the next start",
+                 watch->error);
     } else if (state == CONFIG_NEEDS_RESTART && strcmp(watch->error, watch->logged) != 0) {
         log_info(PART, "the next start changes: %s", watch->error);
     }

@@ -69,8 +69,9 @@ static bool chain_check(const struct config *config, struct tls_context *context
     return !ends->is_rejected || (is_known && in_use->is_rejected);
 }
 
-bool credentials_read(const struct config *config, const struct tls_ends *in_use,
-                      struct credentials *found, char error[CREDENTIALS_ERROR_BYTES])
+enum credentials_verdict credentials_read(const struct config *config,
+                                          const struct tls_ends *in_use, struct credentials *found,
+                                          char error[CREDENTIALS_ERROR_BYTES])
 {
     const uint32_t self = config_self(config)->id;
     const struct tls_options options = {.ca_path = config->tls_ca,
@@ -80,7 +81,7 @@ bool credentials_read(const struct config *config, const struct tls_ends *in_use
                                         .tls13_only = true};
     struct tls_context *context = NULL;
     if (tls_context_open(&context, &options, error, CREDENTIALS_ERROR_BYTES) != STATUS_OK) {
-        return false;
+        return CREDENTIALS_INVALID;
     }
     const uint32_t named = tls_context_node(context);
     struct credentials read = {.ends = tls_context_ends(context),
@@ -90,28 +91,28 @@ bool credentials_read(const struct config *config, const struct tls_ends *in_use
     const bool is_usable = chain_check(config, context, in_use, &read.ends, error);
     tls_context_close(context);
     if (!is_usable && in_use != NULL) {
-        return false;
+        return CREDENTIALS_UNVERIFIED;
     }
     if (!is_usable) { /* a sole voter pays even so, and a reload can bring other files */
         log_warn(PART, "%s", error);
     }
     if (is_revoked(config, &key, &read.revoked, error)) {
-        return false;
+        return CREDENTIALS_INVALID;
     }
     if (named == 0) {
         (void)snprintf(error, CREDENTIALS_ERROR_BYTES,
                        "%s: the certificate names no node (urn:payledger:node:%u is needed)",
                        config->tls_cert, self);
-        return false;
+        return CREDENTIALS_INVALID;
     }
     if (named != self) {
         (void)snprintf(error, CREDENTIALS_ERROR_BYTES,
                        "%s: is the certificate of node %u, and this is node %u", config->tls_cert,
                        named, self);
-        return false;
+        return CREDENTIALS_INVALID;
     }
     *found = read;
-    return true;
+    return CREDENTIALS_GOOD;
 }
 
 bool credentials_check(const struct config *config, const struct tls_ends *in_use,
@@ -120,7 +121,7 @@ bool credentials_check(const struct config *config, const struct tls_ends *in_us
     const struct config_node *self = config_self(config);
     char error[CREDENTIALS_ERROR_BYTES];
     struct credentials found;
-    if (!credentials_read(config, in_use, &found, error)) {
+    if (credentials_read(config, in_use, &found, error) != CREDENTIALS_GOOD) {
         log_error(PART, "%s", error);
         return false;
     }

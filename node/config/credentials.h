@@ -29,8 +29,15 @@ struct credentials {
     uint64_t cas, revoked;
 };
 
+enum credentials_verdict {
+    CREDENTIALS_GOOD,
+    CREDENTIALS_UNVERIFIED, /* a fault of the chain, of which a start only warns */
+    CREDENTIALS_INVALID
+};
+
 /* The same check, but after a failure `error` says why. Silent with `in_use`. Any thread. */
-bool credentials_read(const struct config *config, const struct tls_ends *in_use,
-                      struct credentials *found, char error[CREDENTIALS_ERROR_BYTES]);
+enum credentials_verdict credentials_read(const struct config *config,
+                                          const struct tls_ends *in_use, struct credentials *found,
+                                          char error[CREDENTIALS_ERROR_BYTES]);
 
 #endif

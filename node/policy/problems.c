@@ -274,15 +274,15 @@ static int64_t disk_slow(const struct seen *seen, const struct cluster_node *nod
     return node->silent_ns / 1000 < 2 * time_us || node->reachable ? (int64_t)time_us : 0;
 }
 
+/* The metric has the same value for a certificate that stops only a reload. */
 static int64_t config_invalid(const struct seen *seen, const struct cluster_node *node, char *text)
 {
     (void)seen;
-    append(text, PROBLEM_TEXT_BYTES,
-           "node %u could not start again, because %s: see its log, and fix the file before any "
-           "restart",
+    append(text, PROBLEM_TEXT_BYTES, "node %u %s: see its log, and fix the file before any restart",
            node->id,
-           node->counters[METRIC_KEY_MISMATCH] != 0 ? TLS_KEY_MISMATCH
-                                                    : "cluster.conf or a TLS file is invalid");
+           node->counters[METRIC_KEY_MISMATCH] != 0
+               ? "could not start again, because " TLS_KEY_MISMATCH
+               : "has an invalid cluster.conf or TLS file, which can stop a reload or a start");
     return node->counters[METRIC_CONFIG_STATE] == CONFIG_INVALID ? 1 : 0;
 }
 

@@ -35,6 +35,21 @@ async def a_reload_rejects_what_the_test_rejects(run):
     await both_reject(cluster, "issuer")
 
 
+@case(90)
+async def a_certificate_that_begins_later_stops_a_reload_but_no_start(run):
+    cluster = await run.started(nodes=1)
+    issue(cluster, "node1", "ca", 90, NODE.format(1), 1 / 24)
+    await both_reject(cluster, "not yet valid")
+    status = await shown(cluster, 1, "the file", lambda now: problems(now, "config_invalid"), 40)
+    assert "could not start" not in problems(status, "config_invalid")[1], status
+    assert re.search("a reload would fail: .*not yet valid", cluster.log_text(1))
+    assert "the next start would fail" not in cluster.log_text(1)
+    await cluster.terminate(1)
+    cluster.start()
+    await cluster.wait_leader()
+    await Book.make(await run.client(cluster))
+
+
 @case(60)
 async def the_earliest_end_of_the_chain_is_reported(run):
     cluster = await run.started(nodes=1)

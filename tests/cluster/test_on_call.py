@@ -114,7 +114,7 @@ async def files_that_would_stop_the_next_start_are_an_error(run):
     text = cluster.config_text()
     cluster.write_config(text + "workerz = 3\n")
     cluster.signal(1, signal.SIGHUP)
-    assert "could not start again" in (await problem(cluster, 1, "config_invalid"))[1]
+    assert "can stop a reload or a start" in (await problem(cluster, 1, "config_invalid"))[1]
     assert "ERROR" in pay_tool(cluster, "status", status=1).stdout
     assert re.search("the next start would fail: .*workerz", cluster.log_text(1))
     cluster.write_config(text)
@@ -130,7 +130,7 @@ async def files_that_would_stop_the_next_start_are_an_error(run):
 
 @case(120)
 async def changes_that_parse_but_would_not_run_are_an_error(run):
-    clusters = data, address, foreign = [await run.started(nodes=1) for _ in range(3)]
+    data, address, foreign = [await run.started(nodes=1) for _ in range(3)]
     data.write_config(data.config_text().replace('"data/', '"dta/'))
     address.write_config(address.config_text().replace('peer = "127.0.0.1', 'peer = "192.0.2.1'))
     other = pathlib.Path(foreign.dir, "other")
@@ -141,11 +141,13 @@ async def changes_that_parse_but_would_not_run_are_an_error(run):
     foreign.tool("pki", "init", "--dir", str(other), "--nodes", "1")
     for name in ("node1.pem", "node1.key"):
         shutil.copy(other / name, foreign.pki)
-    for cluster, reason in zip(clusters, ("`data` names no", "lacks an address", "verification")):
+    for cluster, reason in ((data, "the next start would fail: .*`data` names no"),
+                            (address, "the next start would fail: .*lacks an address"),
+                            (foreign, "a reload would fail: .*verification")):
         await problem(cluster, 1, "config_invalid")
 
         async def logged(cluster=cluster, reason=reason):
-            return re.search(f"the next start would fail: .*{reason}", cluster.log_text(1))
+            return re.search(reason, cluster.log_text(1))
         await wait_until(reason, 20, logged)
         cluster.write_config()
 
