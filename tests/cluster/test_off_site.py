@@ -427,6 +427,16 @@ def age_s(job, snapshot):
     return (datetime.now(timezone.utc) - datetime.fromisoformat(listed["time"])).total_seconds()
 
 
+@case(120)
+async def a_time_zone_in_the_environment_file_misdates_no_snapshot(run):
+    job = Job(run, run.cluster(nodes=1))
+    (job.secrets / "environment").write_text("TZ=America/New_York\n")
+    await job.grow()
+    job.call()
+    saved, = job.ids()
+    assert abs(age_s(job, saved)) < 600
+
+
 async def job_with_clocks(run):
     """A job in a cluster of three, and the function that sets a node's clock."""
     cluster = run.cluster(nodes=3)
