@@ -4,12 +4,10 @@ import os
 import pathlib
 import signal
 import subprocess
-import time
 
 from backups import Backup
 from book import Book
 from client import payment
-from cluster import wait_until
 from exit_statuses import DATA_STATUS, DISK_STATUS
 from harness import case
 from health import problems, shown
@@ -46,15 +44,6 @@ def stalled(run, cluster, *arguments, **env):
             process.kill()
 
 
-async def next_second():
-    """Checks are dated to the second, so two that pass in the same second count as one."""
-    second = int(time.time())
-
-    async def has_begun():
-        return int(time.time()) > second
-    await wait_until("the next second", 5, has_begun)
-
-
 @case(90)
 async def a_full_check_leaves_room_and_reports_a_lack_of_space(run):
     cluster, backup = await with_payments(run, 11)
@@ -77,7 +66,6 @@ async def a_full_check_leaves_room_and_reports_a_lack_of_space(run):
             await checked(False)
             await reported("too little free space")
             leave(path, 15 * MIB)
-            await next_second()
             assert backup.check("--full").returncode == 0
             await checked(True)
         oldest = min(path.glob("backup/*.ledger"))

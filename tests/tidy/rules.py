@@ -165,7 +165,6 @@ WITHOUT_TEST = {
     "gateway/http/http_ask.c": "tests/unit/cli/rpc/test_scrape.c",
     "node/tools/backup/backup.c": "tests/cluster/test_backup.py",
     "node/tools/backup/backup_files.c": "tests/cluster/test_backup.py",
-    "node/tools/backup/backup_watch.c": "tests/cluster/test_evidence.py",
     "node/tools/backup_barrier.c": "tests/cluster/test_backup_complete.py",
     "node/datadir/barrier_lock.c": "tests/cluster/test_backup_complete.py",
     "node/backup_service.c": "tests/cluster/test_backup_complete.py",

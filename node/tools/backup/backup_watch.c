@@ -241,7 +241,11 @@ void backup_watch_checked(const char *from, enum exit_status status, bool is_ful
                                        .is_full = is_full,
                                        .lacks_space = lacks_space};
     const struct backup_check old = checked_read(fd);
-    if (source_read(fd, data) && backup_check_replaces(&check, &old, check.end_s)) {
+    const bool has_source = source_read(fd, data);
+    if (has_source && !backup_check_replaces(&check, &old, check.end_s)) {
+        /* The node may have a failure of this second that a full volume could not record. */
+        (void)check_deliver(fd, data, &old);
+    } else if (has_source) {
         struct buffer bytes;
         buffer_init(&bytes, NOTE_BYTES_MAX);
         backup_check_write(&bytes, &check);
