@@ -4,6 +4,7 @@ import json
 import math
 import re
 import subprocess
+import tempfile
 import urllib.parse
 import urllib.request
 from pathlib import Path
@@ -52,6 +53,30 @@ async def a_figure_with_a_legend_shows_its_name(_run):
              if panel["type"] == "stat" and "legendFormat" in panel["targets"][0]]
     assert "Problems" in [panel["title"] for panel in named]
     assert all(panel["options"]["textMode"] == "value_and_name" for panel in named)
+
+
+@case(30)
+async def the_certificate_panel_turns_red_with_the_notice(_run):
+    """The limits are those of docs/operations/certificates.md#expiry-warnings."""
+    panel, = [one for one in DASHBOARD["panels"] if one["title"] == "Certificate expiry"]
+    steps = panel["fieldConfig"]["defaults"]["thresholds"]["steps"]
+    assert (steps[0]["color"], steps[1]["value"]) == ("red", 0)
+    expression = panel["targets"][-1]["expr"].replace("$job", "payledger")
+    day_s, left_s = 86400, 20 * 3600
+    tests = [{"interval": "1m", "input_series": [
+        {"series": f'payledger_certificate_due_{name}_seconds{{job="payledger"}}',
+         "values": str(value)}
+        for name, value in (("end_timestamp", left_s), ("lifetime", life_s))],
+        "promql_expr_test": [{"expr": f"round({expression})", "eval_time": "0m",
+                              "exp_samples": [{"labels": "{}", "value": left_s - notice_s}]}]}
+        for life_s, notice_s in ((day_s, 25920), (89 * day_s, 89 * 25920), (0, 30 * day_s),
+                                 (90 * day_s - 1, 30 * day_s), (365 * day_s, 30 * day_s))]
+    with tempfile.NamedTemporaryFile("w") as file:
+        json.dump({"tests": tests}, file)
+        file.flush()
+        done = subprocess.run([require_program("promtool", "prometheus"), "test", "rules",
+                               file.name], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done
 
 
 @case(90)
