@@ -285,3 +285,17 @@ void ledger_refuse(struct view *view, const struct execution *execution, uint64_
     decision->code = code;
     ledger_record(view, command, form, decision);
 }
+
+uint64_t work_extra_rows(const struct view *view, struct work_mark before,
+                         const struct command *item)
+{
+    const struct work_mark now = work_mark(view);
+    const int64_t usual_counters = item->payment.legs_count <= ATOMIC_NARROW_LEGS
+                                       ? ATOMIC_NARROW_COUNTERS
+                                       : ATOMIC_WIDE_COUNTERS;
+    const int64_t read = (int64_t)(now.rows - before.rows) - work_usual_rows(item);
+    const int64_t written =
+        ((int64_t)(now.counters - before.counters) - usual_counters) * ATOMIC_COUNTER_ROWS;
+    const int64_t extra = read > written ? read : written;
+    return extra > 0 ? (uint64_t)extra : 0;
+}

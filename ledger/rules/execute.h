@@ -72,17 +72,19 @@ static inline uint32_t work_usual_rows(const struct command *command)
            (has_original ? WORK_ORIGINAL_ROWS : 0);
 }
 
-/* What the view has done so far, for ATOMIC_EXTRA_ROWS_MAX. */
-static inline uint64_t work_atomic_rows(const struct view *view)
+/* What a view has done so far. */
+struct work_mark {
+    uint64_t rows, counters;
+};
+
+static inline struct work_mark work_mark(const struct view *view)
 {
-    return view->rows_read + view->walk_rows;
+    return (struct work_mark){view->rows_read + view->walk_rows, view->counters_written};
 }
 
-static inline uint64_t work_extra_rows(const struct command *command, uint64_t rows)
-{
-    const uint32_t usual = work_usual_rows(command);
-    return rows > usual ? rows - usual : 0;
-}
+/* What an item of an atomic batch has added to ATOMIC_EXTRA_ROWS_MAX since the mark. */
+uint64_t work_extra_rows(const struct view *view, struct work_mark before,
+                         const struct command *item);
 
 /*
  * Estimates, in rows, of work that is done only when an entry is applied and answered. The leader

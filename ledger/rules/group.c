@@ -71,10 +71,10 @@ static enum status run_trial(const struct group *group, struct reader items, uin
         }
         struct execution execution = execution_of(group, number);
         execution.claim = group->execution.claim;
-        const uint64_t rows_before = work_atomic_rows(&trial->view);
+        const struct work_mark before = work_mark(&trial->view);
         ledger_execute(&trial->view, &execution, group->first_seq + number, &command, form,
                        decision);
-        extra_rows += work_extra_rows(&command, work_atomic_rows(&trial->view) - rows_before);
+        extra_rows += work_extra_rows(&trial->view, before, &command);
         /* The expected code of the first refused payment, or of the last one, fixes all others. */
         if (execution.claim != NULL && (decision->code != CODE_OK || number + 1 == group->count)) {
             decision->code = void_code(&trial->view, item.expected, decision->code);

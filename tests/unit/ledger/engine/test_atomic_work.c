@@ -200,6 +200,17 @@ static void the_raises_of_holds_weigh_more_than_other_rows(void **state)
     refused_check(APP, WIDE);
 }
 
+/* These payments read fewer rows than is usual for their legs. */
+static void counters_that_are_written_count(void **state)
+{
+    (void)state;
+    payers_open(WIDE);
+    limits_make(1, "app:*", NULL);
+    payments_fill(WIDE, LEGS_MAX);
+    refused_check(APP, 450);
+    posted_check(APP, 400, 400);
+}
+
 /* Each batch reads well over a second's worth, and the second one begins in debt. */
 static void a_request_leaves_at_most_two_seconds_of_debt(void **state)
 {
@@ -242,7 +253,10 @@ static void the_batches_of_ordinary_businesses_fit(void **state)
     (void)state;
     payers_open(FULL);
     limits_make(3, "app:*", NULL);
-    payments_fill(FULL, 3);
+    payments_fill(FULL, 1);
+    for (uint32_t i = 0; i < 2 * FULL; i++) {
+        add_leg(&items[i / 2], payers[(i / 2 + 1 + i % 2) % FULL], "shop", 10);
+    }
     posted_check(APP, FULL, FULL);
     payments_fill(FULL, 1);
     items_date(FULL);
@@ -399,6 +413,7 @@ int main(void)
         TEST(lowerings_under_the_keys_own_mandates_stop_at_the_cap),
         TEST(dated_wide_payments_stop_at_the_cap),
         TEST(the_raises_of_holds_weigh_more_than_other_rows),
+        TEST(counters_that_are_written_count),
         TEST(a_request_leaves_at_most_two_seconds_of_debt),
         TEST(matching_mandates_and_their_givers_counts),
         TEST(the_batches_of_ordinary_businesses_fit),

@@ -146,7 +146,7 @@ static void atomic_batches_and_simulations_stop_at_a_fixed_cap(void **state)
     items_fill(BATCH_ITEMS_MAX, KIND_LOWER, hold);
     const uint64_t rows = work_rows(driver.ledger);
     assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, BATCH_ITEMS_MAX), CODE_BATCH_TOO_LARGE);
-    assert_true(work_rows(driver.ledger) - rows < 2 * LONG_HOLD_REQUEST_ROWS);
+    assert_true(work_rows(driver.ledger) - rows < ATOMIC_EXTRA_ROWS_MAX);
     assert_int_equal(driver_seq(&driver), seq);
     overdraw();
     assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, BATCH_ITEMS_MAX), CODE_OVERLOADED);
