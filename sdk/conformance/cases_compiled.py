@@ -3,7 +3,7 @@ import re
 import zipfile
 
 import compiled
-from cases_packages import commit_copy, scratch
+from cases_packages import EDITIONS, commit_copy, scratch
 from cases_programs import blocks
 from world import SDK, Ledger, case, run
 
@@ -17,8 +17,8 @@ CONSUMER_POM = """<project><modelVersion>4.0.0</modelVersion>
 <version>${{compiler.version}}</version></plugin></plugins></build></project>
 """
 INTO_A_CLONE = """git init -q; git add .
-git -c user.name=test -c user.email=test@test -c commit.gpgsign=false commit -qm test
-git clone -q . "$PWD-clone"; cd "$PWD-clone"
+git -c user.name=test -c user.email=test@test -c commit.gpgsign=false commit --allow-empty -qm test
+rm -rf "$PWD-clone"; git clone -q . "$PWD-clone"; cd "$PWD-clone"
 """
 
 
@@ -33,48 +33,49 @@ def readme_program(t, closing):
     return first.removesuffix(closing) + "".join(later) + closing
 
 
-async def prints_as_documented(t, program, script, project, **environment):
+async def prints_as_documented(t, line, program, script, project, **environment):
     """Runs a script that installs the library and starts the program, on an empty ledger."""
     ledger = await Ledger.start(t.world.build, nodes=1)
     output = await run("sh", "-ec", script, seconds=240, cwd=project, env={
         **t.world.environment(), "PAYLEDGER_NODES": ledger.urls("http")[0], **environment})
     ledger.cluster.close()
     lines = re.sub(r"\x1b\[\d*m", "", output).splitlines()  # Maven writes these even when quiet
-    assert lines == re.findall(r"// prints (.*)", program), output
+    assert lines == [*line.splitlines(), *re.findall(r"// prints (.*)", program)], output
 
 
 async def does_not_compile(t, project, command):
     return await run("sh", "-c", f"! {command} 2>&1", cwd=project, env=t.world.environment())
 
 
-async def install_go(t, top, repository):
+async def install_go(t, top, repository, _version, line):
     program = readme_program(t, "}\n").replace('"fmt"', '"errors"\n"fmt"')
     archive = top / "payledger-go.tar.gz"
     await run("git", "-C", repository, "archive", "-o", archive, "--prefix=payledger/",
               "HEAD:sdk/go")
     for number, recipe in enumerate(readme(t, "sh")):
-        project = top / f"project{number}"
-        project.mkdir()
-        (project / "main.go").write_text(program)
-        await prints_as_documented(
-            t, program, f"go mod init shop\n{recipe}go mod tidy\n{INTO_A_CLONE}"
-            "go build ./...; go run .", project, REPO=repository.as_uri(), ARCHIVE=str(archive))
+        for vendor in ("", "go mod vendor"):
+            project = top / f"project{number}-{bool(vendor)}"
+            start, finish = ("", "") if project.exists() else ("go mod init shop", vendor)
+            project.mkdir(exist_ok=True)
+            (project / "main.go").write_text(program)
+            await prints_as_documented(
+                t, line, program, f"{start}\n{recipe}go mod tidy\n{finish}\n{INTO_A_CLONE}"
+                "go build ./...; go run .", project, REPO=repository.as_uri(), ARCHIVE=str(archive))
     (project / "main.go").write_text(program.replace("Units(5000)", "Units(19.99)"))
     assert re.search("19.99.*int64", await does_not_compile(t, project, "go build"))
 
 
-async def install_java(t, top, repository):
+async def install_java(t, top, repository, version, line):
     program, (recipe,) = readme_program(t, "    }\n  }\n}\n"), readme(t, "sh")
-    version = re.search("<version>(.*)</version>", (SDK / "java/pom.xml").read_text())[1]
     (top / "pom.xml").write_text(CONSUMER_POM.format(version))
     source = top / "src/main/java/Shop.java"
-    source.parent.mkdir(parents=True)
+    source.parent.mkdir(parents=True, exist_ok=True)
     source.write_text(program)
     installed = f"{top}/maven/payledger/payledger/{version}/payledger-{version}"
     path = f"{installed}.jar:{compiled.JACKSON}"
     await prints_as_documented(
-        t, program, f'mvn() {{ "$REPO/sdk/java/mvn-debian" "$@"; }}\n{recipe}mvn --quiet compile\n'
-        f"java $MAVEN_OPTS -cp target/classes:{path} Shop",
+        t, line, program, f'mvn() {{ "$REPO/sdk/java/mvn-debian" "$@"; }}\n{recipe}'
+        f"mvn --quiet compile\njava $MAVEN_OPTS -cp target/classes:{path} Shop",
         top, REPO=str(repository), MAVEN_REPO=str(top / "maven"), TMPDIR=str(top))
     with zipfile.ZipFile(f"{installed}-sources.jar") as sources:
         assert "payledger/Client.java" in sources.namelist()
@@ -86,7 +87,8 @@ async def install_java(t, top, repository):
 async def the_library_installs_and_its_readme_runs(t):
     top = scratch(t)
     install = install_go if t.target.language == "go" else install_java
-    await install(t, top, await commit_copy(top))
+    for edition in EDITIONS:
+        await install(t, top, await commit_copy(top, *edition), *edition)
 
 
 @case(lambda target: target.language == "go")

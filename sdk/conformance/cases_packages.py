@@ -3,6 +3,7 @@ import functools
 import http.server
 import json
 import os
+import re
 import shutil
 import tempfile
 import threading
@@ -13,6 +14,16 @@ from chromium import Browser
 from world import SDK, Ledger, case, run
 
 TOOLS = SDK / "node_modules" / ".bin"
+VERSION = json.loads((SDK.parent / "package.json").read_text())["version"]
+# A project installs these in turn: an older release, an earlier commit of this one, and this one.
+# Each has a version, and a line that it prints when it is loaded.
+EDITIONS = (("0.0.1", "library: older release"), (VERSION, "library: earlier commit"),
+            (VERSION, ""))
+VERSIONED = ("package.json", "sdk/typescript/package.json", "sdk/package-lock.json",
+             "sdk/python/payledger/_tables.py", "sdk/java/pom.xml")
+PRINTS = {"sdk/typescript/src/shared.ts": "console.log('%s')\n",
+          "sdk/python/payledger/__init__.py": "print('%s')\n",
+          "sdk/go/edition.go": 'package payledger\nimport "fmt"\nfunc init() {fmt.Println("%s")}'}
 PAY_JS = """
 const { Client, newId } = require('payledger')
 require('payledger/testing')
@@ -46,46 +57,61 @@ def scratch(t):
     return directory
 
 
-async def commit_copy(top):
-    """Returns a new git repository with the libraries as they are now."""
+async def commit_copy(top, version, line):
+    """Commits an edition of the libraries to the repository in `top`, which keeps built files."""
     repository = top / "repository"
-    shutil.copytree(SDK, repository / "sdk", ignore=shutil.ignore_patterns("node_modules"))
+    for name in PRINTS:
+        (repository / name).unlink(missing_ok=True)
+    shutil.copytree(SDK, repository / "sdk", dirs_exist_ok=True,
+                    ignore=shutil.ignore_patterns("node_modules", "dist", "*.tgz"))
     for name in ("package.json", ".gitignore"):
         shutil.copy(SDK.parent / name, repository)
+    for path in (repository / name for name in VERSIONED):
+        path.write_text(re.sub(f'(?<=[">]){re.escape(VERSION)}(?=["<])', version, path.read_text()))
+    if line:
+        for name, code in PRINTS.items():
+            with (repository / name).open("a") as source:
+                source.write(code % line)
+        client = repository / "sdk/java/src/main/java/payledger/Client.java"
+        client.write_text(client.read_text().removesuffix("}\n") +
+                          f'static {{ System.out.println("{line}"); }} }}')
     await run("sh", "-ec", "git init -q; git add .; git -c user.name=test -c user.email=test@test "
               "-c commit.gpgsign=false commit -qm test", cwd=repository)
     return repository
 
 
 async def install_each_way(t, prepare, pay):
-    """Runs each installation recipe of the guide in a new project, and pays from it."""
+    """Runs each installation recipe of the guide in a project of its own, for each edition."""
     top = scratch(t)
-    repository = await commit_copy(top)
     recipes = [one for one in blocks((SDK.parent / "docs/guides/sdks.md").read_text(), "sh")
                if ("pip install" if t.target.python else "npm install") in one]
     assert len(recipes) >= 2
     environment = {
-        **t.world.environment(), "PYTHONPATH": "", "REPO": str(repository), "BANK": t.bank,
-        "SHOP": t.shop, "PAYLEDGER_NODES": t.ledger.urls("http")[0],
+        **t.world.environment(), "PYTHONPATH": "", "REPO": str(top / "repository"),
+        "BANK": t.bank, "SHOP": t.shop, "PAYLEDGER_NODES": t.ledger.urls("http")[0],
         "npm_config_prefer_offline": "true", "npm_config_audit": "false",
         "npm_config_update_notifier": "false",
         "npm_config_allow_git": "none",  # the default of npm 12
         # Debian's hatchling and aiohttp, not PyPI's. For pip, "0" turns isolation off.
         "PIP_NO_INDEX": "1", "PIP_NO_BUILD_ISOLATION": "0", "PIP_NO_CACHE_DIR": "1"}
-    for number, recipe in enumerate(recipes):
-        project = top / f"project{number}"
-        project.mkdir()
-        output = await run("sh", "-ec", f'{prepare}\n{recipe}{pay} "$0"',
-                           PAY_PYTHON if t.target.python else PAY_JS, seconds=240, cwd=project,
-                           env=environment)
-        assert output.splitlines()[-1].startswith(f"posted {project}/"), output
+    for version, line in EDITIONS:
+        repository = await commit_copy(top, version, line)
+        for number, recipe in enumerate(recipes):
+            project = top / f"project{number}"
+            project.mkdir(exist_ok=True)
+            output = await run("sh", "-ec", f'{prepare}\n{recipe}{pay} "$0"',
+                               PAY_PYTHON if t.target.python else PAY_JS, seconds=240, cwd=project,
+                               env=environment)
+            assert output.splitlines()[-1].startswith(f"posted {project}/"), output
+            assert "".join(re.findall("library: .*", output)) == line, (recipe, line, output)
     return repository, project
 
 
 @case(lambda target: target.name == "node-http", full=True)
 async def the_npm_package_installs_and_pays(t):
-    repository, project = await install_each_way(t, "echo '{}' >package.json", "node -e")
-    (tarball,) = (repository / "sdk/typescript").glob("*.tgz")
+    repository, project = await install_each_way(
+        t, "[ -e package.json ] || echo '{}' >package.json", "node -e")
+    tarball = repository / f"sdk/typescript/payledger-{VERSION}.tgz"
     await run(TOOLS / "publint", "run", "--strict", tarball)
     await run(TOOLS / "attw", "--no-definitely-typed", tarball)
     (project / "readme.mts").write_text("\n".join(blocks(readme(t.target), "js")) + WRONG_TS)
