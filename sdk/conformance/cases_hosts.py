@@ -68,6 +68,71 @@ print(list(client.follow(from_=0)))
 """) == "[]\n"
 
 
+@case(lambda target: target.python and target.scheme == "http")
+async def a_call_needs_no_thread(t):
+    """In a subinterpreter of Python 3.14, the constructor of a daemon thread raises."""
+    nodes = ",".join(t.ledger.urls("http"))
+    assert await t.script(f"""
+import asyncio, os, threading
+from unittest import mock
+from payledger import AsyncClient, Client, new_id
+
+def payments():
+    return (dict(id=new_id(), debit=os.environ["BANK"], credit=os.environ["SHOP"], amount=1)
+            for _ in range({REPLIES_MIN + 1}))
+
+def pay():
+    with Client() as client:
+        return {{client.pay(**one)["status"] for one in payments()}}
+
+async def pay_async():
+    async with AsyncClient() as client:
+        return {{(await client.pay(**one))["status"] for one in payments()}}
+
+for step in ("__init__", "start"):
+    for error in (RuntimeError, MemoryError):
+        with mock.patch.object(threading.Thread, step, side_effect=error) as failing:
+            print(*{"pay()" if t.target.sync else "asyncio.run(pay_async())"}, failing.called)
+""", PAYLEDGER_NODES=nodes.replace("127.0.0.1", "localhost") if t.target.sync else nodes) == \
+        "posted True\n" * 4
+
+
+@case(lambda target: target.sync)
+async def a_failed_look_up_is_a_failed_attempt(t):
+    assert await t.script("""
+import os, socket, threading
+from unittest import mock
+from payledger import Client
+nodes = os.environ["PAYLEDGER_NODES"].split(",")
+with mock.patch.object(threading.Thread, "start", side_effect=RuntimeError), \\
+        mock.patch.object(socket, "getaddrinfo", wraps=socket.getaddrinfo,
+                          side_effect=[UnicodeError, mock.DEFAULT]) as look_up:
+    Client([nodes[0].replace("127.0.0.1", "localhost"), nodes[1]], in_order=True).ledger.info()
+print(look_up.call_count)
+""") == "2\n"
+
+
+@case(lambda target: target.name == "node-http")
+async def a_measurement_without_a_timer_ends_no_process(t):
+    await t.script("""
+import { Client } from 'payledger'
+// A measurement sets two timers at its start, and the third from the callback of the first.
+for (const working of [0, 1, 2]) {
+  const timers = []
+  AbortSignal.timeout = () => {
+    if (timers.push(new AbortController()) > working) throw new Error('no timer')
+    return timers.at(-1).signal
+  }
+  const client = new Client()
+  while (timers.length === 0) await client.call('ledger.info')
+  await client.call('ledger.info')
+  timers[0].abort()
+  await client.call('ledger.info')
+  await client.close()
+}
+""", PAYLEDGER_NODES=await silent_sites(t))
+
+
 @case(lambda target: target.name in ("node-http", "node-ws"))
 async def fake_timers_come_to_an_end(t):
     await t.script("""

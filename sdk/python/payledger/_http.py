@@ -37,17 +37,17 @@ def _resolve(host: str, port: int, deadline: float) -> list[Any]:
     def look_up() -> None:
         try:
             found.append(socket.getaddrinfo(host, port, type=socket.SOCK_STREAM))
-        except OSError as error:
+        except Exception as error:
             found.append(Failure(f"cannot resolve {host}: {error}"))
 
     try:
         ipaddress.ip_address(host)
         look_up()
     except ValueError:
-        thread = threading.Thread(target=look_up, name="payledger-resolve", daemon=True)
         try:
+            thread = threading.Thread(target=look_up, name="payledger-resolve", daemon=True)
             thread.start()
-        except RuntimeError:  # no thread can start, so only the resolver's own timeout applies
+        except Exception:  # no thread can start, so only the resolver's own timeout applies
             look_up()
         else:
             thread.join(_left(deadline))

@@ -1,6 +1,7 @@
 """Chooses the node of a client. sdk/conformance/cases_steering.py states the rule."""
 from __future__ import annotations
 
+import contextlib
 import math
 import random
 import threading
@@ -66,7 +67,9 @@ class Steering:
                     now >= max(self.due, self.paused_until) and not in_uwsgi_master():
                 self.measured_at, self.due = now, now + self.interval * _random.uniform(0.75, 1)
                 self.interval = min(4 * self.interval, INTERVAL_SECONDS_MAX)
-                self.survey = Survey(self.settings)
+                # The call has its reply, so it must not fail if no thread can be created.
+                with contextlib.suppress(Exception):
+                    self.survey = Survey(self.settings)
 
     def collect(self) -> None:
         """Acts on a measurement that has ended."""

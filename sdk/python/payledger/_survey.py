@@ -63,7 +63,7 @@ class Survey:
         try:
             for thread in self.threads:
                 thread.start()
-        except RuntimeError:  # no thread can start
+        except Exception:  # no thread can start
             self.stop()
 
     def done(self) -> bool:

@@ -89,7 +89,7 @@ export class Steering {
     void this.survey(this.dial).then((readings) => {
       this.endSurvey = undefined
       if (this.dial && now >= this.pausedUntil) this.aim(this.choose(readings))
-    })
+    }).catch(() => { this.endSurvey = undefined }) // an unhandled rejection would end the process
   }
 
   overloaded(): void {
@@ -157,7 +157,7 @@ export class Steering {
     const readings = settings.nodes.map(() => new Reading())
     const watch = (requests: number): () => void => after(idleMs, () => {
       if (this.flying === 0 && requests === this.requests) stops.forEach(([, idle]) => idle.abort())
-      else cancelWatch = watch(this.requests)
+      else try { cancelWatch = watch(this.requests) } catch { this.endSurvey?.() }
     })
     let cancelWatch = watch(this.requests)
     const cancelLimit = after(limitMs, () => {
