@@ -108,3 +108,9 @@ async def the_tests_of_the_language_pass(t):
     else:
         await run(*command[:-1], "checks.Checks", seconds=240,
                   env={**environment, "PAYLEDGER_CA": "none.pem"})
+
+
+@case(lambda target: target.language == "java")
+async def a_lack_of_heap_ends_no_client(t):
+    command = t.target.command or await t.world.command("java")
+    await run(*command[:-1], "payledger.HeapChecks", seconds=240, env=t.world.environment())

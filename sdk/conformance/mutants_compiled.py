@@ -186,7 +186,7 @@ MUTANTS = {
         ("a full pool still waits",
          "java-http | Threads.java | RejectedExecutionException e | ArithmeticException e"),
         ("a lack of threads is survived",
-         "java-http | Lane.java | OutOfMemoryError e | StackOverflowError e"),
+         "java-http | Lane.java | VirtualMachineError e | StackOverflowError e"),
         ("a hold needs hold_seconds",
          "java-http | Params.java | !fields.hasNonNull(name) | false")],
 }

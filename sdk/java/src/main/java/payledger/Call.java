@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import payledger.model.ErrorCode;
@@ -30,6 +31,9 @@ final class Call {
   final CompletableFuture<JsonNode> done = new CompletableFuture<>();
   /** Callers wait for this. A flight completes it without the lock, which they need next. */
   final CompletableFuture<Void> released = new CompletableFuture<>();
+  volatile Future<?> timer; // of the next Engine.tend
+  volatile boolean collected; // its caller or its callback has taken the outcome
+  Runnable callback; // completes the future of an asynchronous call
   boolean follows; // it belongs to a follow loop, so close() ends it
   boolean blocks; // a thread waits for it, and calls Engine.resume afterwards
   AtomicInteger waking; // the Lane.waking in which that thread counts, if any
@@ -78,6 +82,16 @@ final class Call {
         released.complete(null);
       }
     }
+  }
+
+  /** Stops the timer of a call that has ended. Returns true the first time. */
+  synchronized boolean collect() {
+    boolean first = !collected;
+    collected = true;
+    if (timer != null) {
+      Threads.cancel(timer);
+    }
+    return first;
   }
 
   /** Runs the call, and blocks until it has ended. Engine.resume must follow. */
@@ -163,6 +177,12 @@ final class Call {
     ErrorData data = code.equals("unreachable") && last != null ? last.data() : null;
     return new UnavailableException(
         method + " failed: " + reason, data == null ? code : data.code(), data, id, cause);
+  }
+
+  /** The error of a call whose result cannot be passed on. */
+  LedgerException undecoded(Throwable cause) {
+    LedgerException failed = unavailable("unreachable", "cannot decode the result", cause);
+    return write ? new OutcomeUnknownException(method, failed) : failed;
   }
 
   /** Ends the call with an error that says nothing about its earlier attempts. */

@@ -232,7 +232,10 @@ public final class Client extends Api implements AutoCloseable {
 
   private <T> CompletableFuture<T> later(
       Call call, Class<T> type, Mode mode, CompletableFuture<T> future, ObjectNode fields) {
-    engine.start(call).released.thenRunAsync(() -> {
+    call.callback = () -> {
+      if (!call.collect()) {
+        return;
+      }
       try {
         T result = outcome(call, type, mode);
         if (mode == Mode.CONTINUED && advance(call, fields)) {
@@ -244,16 +247,29 @@ public final class Client extends Api implements AutoCloseable {
         } else {
           future.complete(result);
         }
-      } catch (RuntimeException e) {
-        future.completeExceptionally(e);
+      } catch (RuntimeException | Error e) {
+        fail(future, call, e);
       }
-    }, Threads::callBack);
+    };
+    engine.start(call).released.thenRun(() -> Threads.callBack(call.callback));
     future.whenComplete((result, error) -> {
       if (!call.ended()) {
         engine.abort(call, "aborted", "the future was cancelled");
       }
     });
     return future;
+  }
+
+  /** Nothing else would complete the future, so this waits for memory if necessary. */
+  private static void fail(CompletableFuture<?> future, Call call, Throwable error) {
+    while (true) {
+      try {
+        future.completeExceptionally(error instanceof Error ? call.undecoded(error) : error);
+        return;
+      } catch (VirtualMachineError e) {
+        Threads.pause(Threads.STALL_MS);
+      }
+    }
   }
 
   /** Returns the result of a call that has ended, or throws its error. */
@@ -265,8 +281,7 @@ public final class Client extends Api implements AutoCloseable {
     } catch (CompletionException e) {
       throw (LedgerException) e.getCause();
     } catch (RuntimeException e) {
-      LedgerException failed = call.unavailable("unreachable", "cannot decode the result", e);
-      throw call.write ? new OutcomeUnknownException(call.method, failed) : failed;
+      throw call.undecoded(e);
     }
     if (call.warns && call.done.join().path("provisional").asBoolean()) {
       engine.warn(call.method + ": " + call.done.join().path("warning").asText());

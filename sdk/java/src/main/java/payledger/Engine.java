@@ -16,6 +16,7 @@ final class Engine {
   private static final int REQUESTS_MAX = 64; // in flight, beside coalesced payments and polls
   private static final int PAYMENT_REQUESTS_MAX = 4;
   private static final int WARNINGS_MAX = 100; // distinct ones in the life of a client
+  private static final long TEND_MS = 1_000; // the longest delay from a step that an Error has lost
   /** How a node that expects TLS answers a request without it. */
   private static final Pattern HANG_UP = Pattern.compile("(?im)^  http:.*(no bytes|reset|broken)");
 
@@ -53,10 +54,8 @@ final class Engine {
       return call;
     }
     Lane lane = call.method.equals("payment.create") ? payments : call.poll ? polls : plain;
-    var timer = Threads.after(call.timeoutMs, () -> expire(call));
-    running.add(call);
+    tendLater(call, lane);
     call.onEnd = () -> {
-      timer.cancel(false);
       lane.queue.remove(call);
       running.remove(call);
       if (call.blocks && lane == payments && lane != plain) {
@@ -64,6 +63,7 @@ final class Engine {
         call.waking.incrementAndGet();
       }
     };
+    running.add(call);
     lane.queue.add(call);
     if (!steering.holds(call)) {
       lane.dispatch();
@@ -71,11 +71,40 @@ final class Engine {
     return call;
   }
 
+  private void tendLater(Call call, Lane lane) {
+    call.timer = Threads.after(Math.min(call.remainingMs(), TEND_MS), () -> tend(call, lane));
+  }
+
+  /**
+   * Enforces a call's deadline. Until the outcome is collected, it also repeats the steps that a
+   * lack of memory or threads can lose: the start of a flight, and the waking of the caller.
+   */
+  private synchronized void tend(Call call, Lane lane) {
+    if (!call.ended() && call.remainingMs() > 0) {
+      lane.dispatch();
+      tendLater(call, lane);
+      return;
+    }
+    expire(call);
+    call.released.complete(null);
+    if (call.callback != null && !call.collected) {
+      call.timer = Threads.after(TEND_MS, () -> {
+        Threads.callBack(call.callback);
+        tend(call, lane);
+      });
+    }
+  }
+
   void dispatchAll() {
-    List.of(plain, payments, polls).forEach(Lane::dispatch);
+    plain.dispatch();
+    payments.dispatch();
+    polls.dispatch();
   }
 
   void resume(Call call) {
+    if (call.ended()) { // otherwise an Error has ended the wait, and the deadline ends the call
+      call.collect();
+    }
     if (call.waking != null && call.waking.decrementAndGet() == 0) {
       synchronized (this) {
         payments.dispatch();

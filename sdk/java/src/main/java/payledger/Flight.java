@@ -39,6 +39,7 @@ final class Flight {
   private long attemptMs = ATTEMPT_MS;
   private long backoffMs = BACKOFF_MS;
   private int attempts;
+  private int counted; // its share of the attempts that Steering counts
   private int lost; // attempts in a row without a reply
 
   Flight(Engine engine, Lane lane, List<Call> calls) {
@@ -68,25 +69,69 @@ final class Flight {
     }
   }
 
+  /** An error on this thread, such as a lack of memory, counts as an attempt without a reply. */
   void run() {
-    try {
-      for (Client.Retry retry; (retry = exchange()) != null; ) {
-        releaseAll();
-        if (retry.reason().contains("is a Unix time")) { // follow would wait for this seq in vain
-          engine.warn(retry.method() + ": " + retry.reason());
+    for (Throwable error = null; ; ) {
+      try {
+        retry(error);
+        return;
+      } catch (InterruptedException e) {
+        error = null; // every caller has left, which the next exchange confirms
+      } catch (RuntimeException | Error e) {
+        if (!abandonAttempt()) {
+          return;
         }
-        try {
-          engine.onRetry.accept(retry);
-        } catch (RuntimeException e) {
-          engine.warn("onRetry threw " + e);
-        }
-        Thread.sleep(retry.waitMs());
+        error = e;
+        Threads.pause(backoffMs);
+        backoffMs = Math.min(backoffMs * 2, BACKOFF_MS_MAX);
       }
-    } catch (InterruptedException e) {
-      // Every caller has left.
-    } finally {
-      releaseAll();
     }
+  }
+
+  private void retry(Throwable error) throws InterruptedException {
+    if (error != null) {
+      synchronized (engine) {
+        engine.failures.put(engine.nodes.get(engine.steering.here()),
+            new Failure("the client failed with " + error.getClass().getName()));
+      }
+    }
+    for (Client.Retry retry; (retry = exchange()) != null; ) {
+      releaseAll();
+      if (retry.reason().contains("is a Unix time")) { // follow would wait for this seq in vain
+        engine.warn(retry.method() + ": " + retry.reason());
+      }
+      try {
+        engine.onRetry.accept(retry);
+      } catch (RuntimeException | Error e) {
+        engine.warn("onRetry threw " + e);
+      }
+      Thread.sleep(retry.waitMs());
+    }
+    releaseAll();
+  }
+
+  /** Returns whether any call remains. It allocates nothing, because the heap may be full. */
+  private boolean abandonAttempt() {
+    synchronized (engine) {
+      boolean sent = attempt != null && attempt.seal();
+      boolean open = false;
+      for (int i = 0; i < calls.size(); i++) {
+        if (sent) {
+          calls.get(i).suspect();
+        }
+        open |= !calls.get(i).ended();
+      }
+      attempt = null;
+      count(0);
+      return open;
+    }
+  }
+
+  /** Sets how many of this flight's attempts hold up a move to another node. */
+  private void count(int flying) {
+    int change = flying - counted;
+    counted = flying;
+    engine.steering.count(change);
   }
 
   /** Lets the callers wake each other, and wakes the rest if one of them does not run. */
@@ -125,7 +170,7 @@ final class Flight {
       attempt = current = new Attempt(++engine.requests, engine.steering.turn, node);
       current.floor = engine.steering.floorOf(calls.get(0));
       current.body = body(current.id, current.floor);
-      engine.steering.count(calls.get(0).poll ? 0 : 1);
+      count(calls.get(0).poll ? 0 : 1);
       limitMs = Math.max(attemptMs, calls.get(0).poll ? POLL_MS : 0);
     }
     releaseAll(); // the calls that prune() has expired
@@ -137,13 +182,18 @@ final class Flight {
       failure = new Failure(current.silence() + " within " + limitMs + " ms");
       attemptMs = Math.min(2 * attemptMs, ATTEMPT_MS_MAX);
     }
-    timer.cancel(false);
+    Threads.cancel(timer);
     synchronized (engine) {
       attempt = null;
       Thread.interrupted(); // the timer may have fired just after the reply
-      engine.steering.observe(current, calls.get(0));
-      engine.steering.count(calls.get(0).poll ? 0 : -1);
-      return calls.stream().allMatch(Call::ended) ? null : conclude(current, failure);
+      try {
+        engine.steering.observe(current, calls.get(0));
+        count(0);
+        return calls.stream().allMatch(Call::ended) ? null : conclude(current, failure);
+      } catch (RuntimeException | Error e) {
+        attempt = current; // the reply is lost, so a call that ends now must be in doubt
+        throw e;
+      }
     }
   }
 

@@ -36,6 +36,14 @@ final class Lane {
 
   /** Starts a flight if calls wait and a slot is free. */
   void dispatch() {
+    try {
+      startFlight();
+    } catch (VirtualMachineError e) {
+      // There is no memory or thread for it. Engine.tend tries again.
+    }
+  }
+
+  private void startFlight() {
     if (starting || free == 0 || queue.isEmpty() && halves.isEmpty()) {
       return;
     }
@@ -49,12 +57,8 @@ final class Lane {
       return;
     }
     cancelWakingTimer();
-    try {
-      Threads.WORKERS.execute(this::fly);
-      starting = true;
-    } catch (OutOfMemoryError e) {
-      // No thread could start. The calls wait for the next dispatch, or for their deadline.
-    }
+    Threads.WORKERS.execute(this::fly);
+    starting = true;
   }
 
   /** A woken thread may not run for long, such as a virtual thread whose carriers are busy. */
@@ -68,7 +72,7 @@ final class Lane {
 
   private void cancelWakingTimer() {
     if (wakingTimer != null) {
-      wakingTimer.cancel(false);
+      Threads.cancel(wakingTimer);
       wakingTimer = null;
     }
   }
@@ -81,17 +85,23 @@ final class Lane {
   /** Puts a batch that exceeds the user's rate back, to be sent in smaller ones. */
   void shrink(int limit, List<Call> calls) {
     itemLimit = limit;
-    Set<Call> behind = queue;
-    queue = new LinkedHashSet<>(calls);
-    queue.addAll(behind);
+    Set<Call> all = new LinkedHashSet<>(calls);
+    all.addAll(queue);
+    queue = all;
   }
 
   private void fly() {
     Thread.yield(); // callers that are ready to run join this batch
     Flight flight;
     synchronized (engine) {
-      flight = new Flight(engine, this, halves.isEmpty() ? take() : halves.pop());
       starting = false;
+      List<Call> calls = halves.isEmpty() ? nextCalls() : halves.peek();
+      flight = new Flight(engine, this, calls);
+      // The calls leave the lane only now, and without an allocation, so that no Error loses them.
+      halves.poll();
+      for (int i = 0; i < calls.size(); i++) {
+        queue.remove(calls.get(i));
+      }
       free--; // a flight keeps its slot through its retries
       dispatch();
     }
@@ -105,7 +115,7 @@ final class Lane {
     }
   }
 
-  private List<Call> take() {
+  private List<Call> nextCalls() {
     List<Call> calls = new ArrayList<>();
     int bytes = 0;
     int legs = 0;
@@ -118,7 +128,6 @@ final class Lane {
       }
       calls.add(call);
     }
-    calls.forEach(queue::remove);
     return calls;
   }
 }

@@ -101,7 +101,7 @@ final class Steering {
       survey = new Survey();
       try {
         Threads.WORKERS.execute(this::runSurvey);
-      } catch (OutOfMemoryError noThread) {
+      } catch (VirtualMachineError noThread) {
         survey = null;
       }
     }
@@ -111,8 +111,8 @@ final class Steering {
     List<Reading> found = null;
     try {
       found = measure.apply(survey);
-    } catch (RuntimeException | OutOfMemoryError e) {
-      // There is no thread or file descriptor for it. The client stays where it is.
+    } catch (RuntimeException | Error e) {
+      // There is no memory, thread or file descriptor for it. The client stays where it is.
     }
     synchronized (engine) {
       survey = null;
@@ -218,7 +218,7 @@ final class Steering {
   private void release() {
     synchronized (engine) {
       if (hold != null) {
-        hold.cancel(false);
+        Threads.cancel(hold);
         hold = null;
         engine.dispatchAll();
       }

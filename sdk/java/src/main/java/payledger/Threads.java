@@ -24,7 +24,7 @@ final class Threads {
   static final Executor WORKERS = new ThreadPoolExecutor(0, Integer.MAX_VALUE, IDLE_MS,
       TimeUnit.MILLISECONDS, new SynchronousQueue<>(), Threads::daemon);
   private static final ScheduledThreadPoolExecutor TIMER =
-      new ScheduledThreadPoolExecutor(1, Threads::daemon);
+      new ScheduledThreadPoolExecutor(1, Threads::timerThread);
   private static final Executor CALLBACKS = new ForkJoinPool(
       Runtime.getRuntime().availableProcessors(), ForkJoinPool.defaultForkJoinWorkerThreadFactory,
       null, false, 0, CALLBACK_THREADS_MAX, 1, null, IDLE_MS, TimeUnit.MILLISECONDS);
@@ -39,9 +39,51 @@ final class Threads {
 
   private Threads() {}
 
-  /** Runs a task after a delay. The task must not block. */
+  /** Runs a task after a delay, and again if it runs out of memory. The task must not block. */
   static Future<?> after(long delayMs, Runnable task) {
-    return TIMER.schedule(task, delayMs, TimeUnit.MILLISECONDS);
+    return TIMER.schedule(() -> repeatUntilDone(task), delayMs, TimeUnit.MILLISECONDS);
+  }
+
+  /** Cancels a timer if it can. Each timer's task must therefore tolerate a needless run. */
+  static void cancel(Future<?> timer) {
+    try {
+      timer.cancel(false);
+    } catch (VirtualMachineError e) {
+      // Waiting for the timer's lock needs memory.
+    }
+  }
+
+  /** Sleeps after an error. An interrupt ends the sleep, and is cleared. */
+  static void pause(long delayMs) {
+    try {
+      Thread.sleep(delayMs);
+    } catch (InterruptedException | VirtualMachineError e) {
+      // The caller tries again earlier.
+    }
+  }
+
+  /** The JDK wraps some OutOfMemoryErrors in an InternalError, so this catches their superclass. */
+  private static void repeatUntilDone(Runnable task) {
+    while (true) {
+      try {
+        task.run();
+        return;
+      } catch (VirtualMachineError e) {
+        pause(STALL_MS);
+      }
+    }
+  }
+
+  /** A pool tries only once to replace a thread that died, which fails while the heap is full. */
+  private static Thread timerThread(Runnable worker) {
+    Runnable replace = TIMER::prestartCoreThread;
+    return daemon(() -> {
+      try {
+        worker.run();
+      } catch (VirtualMachineError e) {
+        repeatUntilDone(replace);
+      }
+    });
   }
 
   /** Waits without running other tasks, as a CompletableFuture would do in a ForkJoinPool. */
@@ -64,11 +106,18 @@ final class Threads {
     }
   }
 
-  /** Runs a task that may include the application's callbacks, and so may block for any time. */
+  /**
+   * Runs a task that may include the application's callbacks, and so may block for any time.
+   * Without memory or a thread it may not run, and Engine.tend then submits it again.
+   */
   static void callBack(Runnable task) {
-    DUE.add(task);
-    CALLBACKS.execute(Threads::runDue);
-    watch(1);
+    try {
+      DUE.add(task);
+      CALLBACKS.execute(Threads::runDue);
+      watch(1);
+    } catch (VirtualMachineError | RejectedExecutionException e) {
+      // This thread may be serving another call, which must not fail.
+    }
   }
 
   private static void runDue() {
@@ -83,15 +132,26 @@ final class Threads {
     if (WATCHING.get() || DUE.isEmpty() || WATCHING.getAndSet(true)) {
       return;
     }
-    Runnable oldest = DUE.peek();
-    after(STALL_MS, () -> {
-      boolean stalled = oldest != null && DUE.peek() == oldest;
+    try {
+      Runnable oldest = DUE.peek();
+      after(STALL_MS, () -> addHelpers(oldest, helpers));
+    } catch (VirtualMachineError e) {
       WATCHING.set(false);
-      watch(Math.min(stalled ? 2 * helpers : helpers, HELPERS_MAX));
+      throw e;
+    }
+  }
+
+  private static void addHelpers(Runnable oldest, int helpers) {
+    boolean stalled = oldest != null && DUE.peek() == oldest;
+    WATCHING.set(false);
+    watch(Math.min(stalled ? 2 * helpers : helpers, HELPERS_MAX));
+    try {
       for (int i = 0; stalled && i < helpers; i++) {
         WORKERS.execute(Threads::runDue);
       }
-    });
+    } catch (VirtualMachineError e) {
+      // The next check tries again. Waiting for a thread here would hold up all timers.
+    }
   }
 
   static Thread daemon(Runnable task) {

@@ -110,9 +110,10 @@ final class Transport {
 
   private void retire() {
     if (current != null) {
-      idleTimer.cancel(false);
-      current.release();
-      current = null;
+      Connections retired = current;
+      current = null; // first, so that an Error cannot leave closed connections in use
+      Threads.cancel(idleTimer);
+      retired.release();
     }
   }
 
