@@ -293,7 +293,11 @@ uint64_t work_extra_rows(const struct view *view, struct work_mark before,
     const int64_t usual_counters = item->payment.legs_count <= ATOMIC_NARROW_LEGS
                                        ? ATOMIC_NARROW_COUNTERS
                                        : ATOMIC_WIDE_COUNTERS;
-    const int64_t read = (int64_t)(now.rows - before.rows) - work_usual_rows(item);
+    const uint32_t cost = command_cost(item);
+    const int64_t usual_rows = payment_follows(&item->payment) && cost >= WIDE_LEGS_MIN
+                                   ? ATOMIC_LINKED_LEG_ROWS * cost
+                                   : work_usual_rows(item);
+    const int64_t read = (int64_t)(now.rows - before.rows) - usual_rows;
     const int64_t written =
         ((int64_t)(now.counters - before.counters) - usual_counters) * ATOMIC_COUNTER_ROWS;
     const int64_t extra = read > written ? read : written;

@@ -200,6 +200,32 @@ static void the_raises_of_holds_weigh_more_than_other_rows(void **state)
     refused_check(APP, WIDE);
 }
 
+/* A full batch of them takes most of the time that a batch may, even without their raises. */
+static void wide_holds_have_few_usual_rows(void **state)
+{
+    (void)state;
+    enum { COUNT = 2000, LEGS = 8, RAISES = 6 };
+    payers_open(COUNT);
+    limits_make(1, "bob", NULL);
+    const uint64_t first = next_id;
+    payments_fill(COUNT, LEGS);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        items[i].payment.kind = KIND_HOLD;
+        items[i].payment.hold_seconds = 3600;
+    }
+    posted_check(APP, COUNT, COUNT);
+    for (uint32_t round = 0; round < RAISES; round++) {
+        items_follow(COUNT, first, KIND_RAISE, 1);
+        for (uint32_t i = 0; i < COUNT; i++) {
+            items[i].payment.short_form = false;
+            items[i].payment.legs_count = LEGS;
+        }
+        posted_check(APP, COUNT, COUNT);
+    }
+    items_follow(COUNT, first, KIND_RELEASE, 0);
+    refused_check(APP, COUNT);
+}
+
 /* These payments read fewer rows than is usual for their legs. */
 static void counters_that_are_written_count(void **state)
 {
@@ -413,6 +439,7 @@ int main(void)
         TEST(lowerings_under_the_keys_own_mandates_stop_at_the_cap),
         TEST(dated_wide_payments_stop_at_the_cap),
         TEST(the_raises_of_holds_weigh_more_than_other_rows),
+        TEST(wide_holds_have_few_usual_rows),
         TEST(counters_that_are_written_count),
         TEST(a_request_leaves_at_most_two_seconds_of_debt),
         TEST(matching_mandates_and_their_givers_counts),
