@@ -80,6 +80,13 @@ STOPPING = {
     "dated-legs": Mix(items=1000, legs=64, split=True, dates="decades"),
     "dated-captures": Mix("capture", items=590, legs=64, split=True, mandates=64, delegates=16,
                           raises=16, dates="decades")}
+SPREAD = Mix(legs=8, payers=4 * FULL, payees=FULL, split=True)
+HEAVY = SPREAD._replace(long=True, metadata=4080, mandates=3, raises=1)
+# The costliest accepted batches known, with as many legs as wide operations may have at once.
+COSTLIEST = {
+    "wide-lowerings": HEAVY._replace(action="lower", lowerings=3),
+    "wide-captures": HEAVY._replace(action="capture", mandates=1, raises=4),
+    "credit-captures": HEAVY._replace(action="collect", split=False, credit=True)}
 
 
 def key_of(user: str) -> str:
@@ -92,6 +99,12 @@ def encode(message: object) -> bytes:
 
 def request(method: str, params: object) -> Item:
     return {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
+
+
+def message_share(body: bytes) -> float:
+    """Above 1, the body is too large for a message. Keys count as JSON values."""
+    values = body.count(b",") + body.count(b'":')
+    return max(len(body) / MESSAGE_BYTES_MAX, values / JSON_VALUES_MAX)
 
 
 def failures(reply: Item) -> set[str]:
@@ -279,9 +292,19 @@ class Books:
         return encode(request("payment.batch",
                               {"mode": "atomic", "results": mix.results, "items": items}))
 
+    def padded(self, size: int) -> bytes:
+        """Repeats the items of a batch that is too large, until they fill a message."""
+        body = self.batch(size, aborted=True)
+        message = json.loads(body)
+        count = min(self.mix.items, int(size / message_share(body)))
+        items = message["params"]["items"]
+        items += [items[number % size] | ({} if self.mix.resend else {"id": self.new_id()})
+                  for number in range(size, count)]
+        return encode(message)
+
     def send(self, body: bytes, starting: Callable[[], None] = lambda: None) -> bool:
         """Returns False if the batch is too large. Calls `starting` before each attempt."""
-        if len(body) > MESSAGE_BYTES_MAX or body.count(b",") + body.count(b'":') >= JSON_VALUES_MAX:
+        if message_share(body) > 1:
             return False
         deadline = time.monotonic() + TIMEOUT_S
         while True:
@@ -304,6 +327,8 @@ class Books:
         while high - low > max(1, low // 32) or (high > mix.items > low):
             low, high = (size, high) if send(self.batch(size, aborted=True)) else (low, size)
             size = min(2 * low, mix.items) if high > mix.items else (low + high) // 2
+        if low < mix.items:
+            send(self.padded(high))
         while not send(self.batch(low)):  # a batch that posts can read more than an aborted one
             low -= 1 + low // 32
         return low

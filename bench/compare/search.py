@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from . import arguments, mixes
-from .mixes import FULL, Mix
+from .mixes import FULL, SPREAD, Mix
 
 MULTIPLE_MAX = 20
 PLAIN_EVERY = 5  # mixes, because the machine's speed drifts
@@ -36,7 +36,6 @@ MUST_POST = {
     "refunds": WIDE._replace(action="refund"),
     "refunds-again": WIDE._replace(action="refund", resend="posted"),
     "releases": Mix("release", items=1000, rules=1, raises=17)}
-SPREAD = Mix(legs=8, payers=4 * FULL, payees=FULL, split=True)
 # Each of these hides one kind of work in the usual rows or the sent legs of its items.
 HIDING = {
     "walks": Mix("release", legs=4, rules=1, raises=70),
@@ -45,7 +44,7 @@ HIDING = {
     "metadata": SPREAD._replace(action="capture", rules=3, long=True, metadata=4080),
     "amounts": Mix("refund", legs=64, payees=64, split=True, rules=64, rule="approvers", long=True,
                    shared=True, resend="pending")}
-NAMED = mixes.STOPPING | MUST_POST | HIDING
+NAMED = mixes.STOPPING | MUST_POST | HIDING | mixes.COSTLIEST
 CHOICES: dict[str, Sequence[Any]] = {
     "action": mixes.ACTIONS, "legs": (1, 1, 4, 8, 16, 64), "payers": (1, 64, FULL, 4 * FULL),
     "payees": (1, 64, FULL), "split": (False, True), "credit": (False, False, False, True),
