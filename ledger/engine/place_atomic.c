@@ -177,7 +177,7 @@ static bool survey_item(struct ledger *ledger, const struct execution *execution
         survey->resent |= item->disposition == ITEM_REPLAY && item->replay < ledger->next_seq &&
                           item->code != CODE_OK;
         survey->hopeless |= survey->resent || item->disposition == ITEM_FIXED;
-        survey->refused |= survey->hopeless;
+        survey->refused |= survey->hopeless && !request->simulated;
         return true;
     }
     const bool surveyed = survey_limited(ledger, execution, request, command, survey);
@@ -186,10 +186,13 @@ static bool survey_item(struct ledger *ledger, const struct execution *execution
     return surveyed;
 }
 
+/* A simulation's permissions depend on its amounts, so it judges none that lacks earlier effects.
+ */
 static bool survey_has_ended(const struct survey *survey, const struct ledger_request *request)
 {
     return survey->overloaded || survey->unsent_legs > ATOMIC_UNSENT_LEGS_MAX ||
-           (survey->too_large && (survey->executes || request->simulated));
+           (survey->too_large && (survey->executes || request->simulated)) ||
+           (survey->wants_effects && request->simulated);
 }
 
 /* Adds an item for each payment of the batch. False: no memory, or the view's error. */
@@ -219,9 +222,9 @@ static bool survey_run(struct ledger *ledger, struct pending *pending,
 {
     const uint32_t items_before = pending->items_count;
     bool surveyed = survey_batch(ledger, pending, execution, request, survey);
-    if (surveyed && survey->wants_effects && survey->count > 0 &&
-        (!survey->hopeless || MUTANT("resend-is-executed")) &&
-        survey->unsent_legs <= ATOMIC_UNSENT_LEGS_MAX) {
+    const bool is_decided = survey->count == 0 || survey->unsent_legs > ATOMIC_UNSENT_LEGS_MAX ||
+                            (survey->hopeless && !MUTANT("resend-is-executed"));
+    if (surveyed && survey->wants_effects && (!is_decided || request->simulated)) {
         *survey = (struct survey){.executes = true};
         pending->items_count = items_before;
         surveyed = survey_batch(ledger, pending, execution, request, survey);
@@ -362,9 +365,10 @@ static enum place place_batch(struct ledger *ledger, struct pending *pending,
     if (!survey_run(ledger, pending, execution, request, survey)) {
         return PLACE_FAILED;
     }
-    /* Its new payments may have grown since it was recorded, but they go into no entry. */
-    const bool is_answered =
-        request->checked ? survey->hopeless : survey->resent && !request->simulated;
+    /* Its new payments go into no entry. They may have grown since it was recorded or checked, or
+     * only seem large without the effects of earlier ones. */
+    const bool is_answered = survey->hopeless && !request->simulated &&
+                             (survey->resent || request->checked || survey->wants_effects);
     if (survey->overloaded || survey->unsent_legs > ATOMIC_UNSENT_LEGS_MAX ||
         (!is_answered && !group_fits(ledger, survey, survey->sides / 2, 0))) {
         return batch_refuse(pending, items_before, request,

@@ -101,9 +101,13 @@ bool state_rule_of(struct view *view, enum table table, uint64_t seq, struct rul
 
 bool state_rule(struct view *view, uint64_t seq, struct rule *rule)
 {
-    return (view->count[TABLE_RULES] != 0 &&
-            view_get(view, TABLE_RULES, key_of_number(&seq), rule)) ||
-           state_rule_of(view, TABLE_MANDATES, seq, rule);
+    if (view->count[TABLE_RULES] != 0) {
+        if (view_get(view, TABLE_RULES, key_of_number(&seq), rule)) {
+            return true;
+        }
+        view->rows_read--; /* the store remembers that a mandate is no rule */
+    }
+    return state_rule_of(view, TABLE_MANDATES, seq, rule);
 }
 
 bool state_rule_named(struct view *view, struct text id, struct rule *rule)

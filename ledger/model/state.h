@@ -114,7 +114,8 @@ struct original {
     struct followed *hold;
     uint64_t hold_seq;
     struct followed hold_room;
-    bool is_over; /* of a forced capture: the hold has ended, so that nothing is left of it */
+    bool has_waited; /* for approval, and that has ended */
+    bool is_over;    /* of a forced capture: the hold has ended, so that nothing is left of it */
 };
 
 /* How a record stores its metadata. The values are flags of the record's third byte. */

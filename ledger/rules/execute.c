@@ -286,6 +286,15 @@ void ledger_refuse(struct view *view, const struct execution *execution, uint64_
     ledger_record(view, command, form, decision);
 }
 
+static uint32_t atomic_usual_rows(const struct command *item)
+{
+    const uint32_t cost = command_cost(item);
+    const uint32_t rows = payment_follows(&item->payment) && cost > 1
+                              ? ATOMIC_LINKED_LEG_ROWS * cost
+                              : work_usual_rows(item);
+    return rows > ATOMIC_USUAL_ROWS_MIN ? rows : ATOMIC_USUAL_ROWS_MIN;
+}
+
 uint64_t work_extra_rows(const struct view *view, struct work_mark before,
                          const struct command *item)
 {
@@ -293,11 +302,7 @@ uint64_t work_extra_rows(const struct view *view, struct work_mark before,
     const int64_t usual_counters = item->payment.legs_count <= ATOMIC_NARROW_LEGS
                                        ? ATOMIC_NARROW_COUNTERS
                                        : ATOMIC_WIDE_COUNTERS;
-    const uint32_t cost = command_cost(item);
-    const int64_t usual_rows = payment_follows(&item->payment) && cost >= WIDE_LEGS_MIN
-                                   ? ATOMIC_LINKED_LEG_ROWS * cost
-                                   : work_usual_rows(item);
-    const int64_t read = (int64_t)(now.rows - before.rows) - usual_rows;
+    const int64_t read = (int64_t)(now.rows - before.rows) - atomic_usual_rows(item);
     const int64_t written =
         ((int64_t)(now.counters - before.counters) - usual_counters) * ATOMIC_COUNTER_ROWS;
     const int64_t extra = read > written ? read : written;

@@ -53,6 +53,7 @@ static bool original_find(struct view *view, const struct payment *payment,
     original->code =
         seen.code == CODE_APPROVAL_NEEDED && MUTANT("pending-is-followed") ? CODE_OK : seen.code;
     original->time_ns = seen.time_ns;
+    original->has_waited = seen.now_seq != seen.seq;
     covers_copy(&original->counted, &seen.counted);
     struct payment *first = &original->command.payment;
     state_followed(view, seen.now_seq, first->legs_count, &original->followed);
@@ -68,15 +69,16 @@ static bool original_find(struct view *view, const struct payment *payment,
 }
 
 /*
- * The same, if the viewer may see it. The command that was just read usually shows that. A refused
- * one is read again, because it can have borrowed names.
+ * The same, if the viewer may see it. The command that was just read usually shows that. It is read
+ * again if it was refused, and so can have borrowed names, or if it had approvers.
  */
 static bool original_find_visible(struct view *view, const struct user *viewer,
                                   const struct payment *payment, struct original *original)
 {
     return original_find(view, payment, original) &&
-           ((original->code == CODE_OK && sight_takes_part(view, viewer, &original->command)) ||
-            !sight_hides(view, viewer, &payment->original));
+           (original->code == CODE_OK && !original->has_waited
+                ? sight_takes_part(view, viewer, &original->command)
+                : !sight_hides(view, viewer, &payment->original));
 }
 
 /* Payments and captures are refunded. Holds are captured, released, raised, lowered, or refunded

@@ -114,7 +114,7 @@ static void refused_check(uint64_t user, uint32_t count)
 static void payments_under_many_rules_stop_at_the_cap(void **state)
 {
     (void)state;
-    enum { FITTING = 440, BEYOND = 480 };
+    enum { FITTING = 440, BEYOND = 500 };
     payers_open(FULL);
     limits_make(IN_FORCE_MAX, "app:*", NULL);
     payments_fill(FULL, 1);
@@ -137,8 +137,11 @@ static void the_sizes_of_the_manual_fit(void **state)
         uint32_t limits, legs;
         bool dated;
         uint32_t count;
-    } sizes[] = {{0, 3, true, 3400}, {0, LEGS_MAX, true, 90}, {4, 1, true, FULL},
-                 {8, 1, true, 3500}, {12, 1, false, FULL},    {16, 1, false, 3400}};
+    } sizes[] = {{0, 3, true, 3400},
+                 {0, LEGS_MAX, true, 90},
+                 {8, 1, true, FULL},
+                 {12, 1, false, FULL},
+                 {16, 1, false, 3400}};
     payers_open(FULL);
     for (size_t i = 0; i < ARRAY_COUNT(sizes); i++) {
         const uint32_t beyond = sizes[i].count < FULL ? sizes[i].count * 11 / 10 : FULL;
@@ -155,7 +158,7 @@ static void the_sizes_of_the_manual_fit(void **state)
 static void cheap_items_buy_no_allowance(void **state)
 {
     (void)state;
-    enum { BEYOND = 480 };
+    enum { BEYOND = 500 };
     payers_open(BEYOND);
     EXPECT(NOBODY, make_account("a", "EUR", false, -1), OK);
     limits_make(IN_FORCE_MAX, "app:*", NULL);
@@ -302,6 +305,21 @@ static void the_batches_of_ordinary_businesses_fit(void **state)
     posted_check(APP, FULL, FULL);
 }
 
+static void such_batches_also_fit_under_mandates(void **state)
+{
+    (void)state;
+    payers_open(FULL);
+    agent_make();
+    limits_make(1, "bob", NULL);
+    limits_make(3, "app:*", "app:agent");
+    payments_fill(FULL, 1);
+    items_date(FULL);
+    posted_check(AGENT, FULL, FULL);
+    limits_make(5, "app:*", "app:agent");
+    payments_fill(FULL, 1);
+    posted_check(AGENT, FULL, FULL);
+}
+
 static void wide_payments_and_their_refunds_fit_also_when_resent(void **state)
 {
     (void)state;
@@ -409,6 +427,25 @@ static void legs_that_are_not_sent_are_bounded(void **state)
     refused_check(APP, REPLAYS_FITTING + 1);
 }
 
+/* The sweep takes nothing in its second leg, so the refund does not debit the unreadable `bob`. */
+static void a_simulation_judges_the_amounts_that_earlier_items_leave(void **state)
+{
+    (void)state;
+    payers_open(1);
+    EXPECT(NOBODY, make_account("a", "EUR", false, 0), OK);
+    EXPECT(NOBODY, pay("bank", payers[0], 10), OK);
+    items[0] = pay(payers[0], "shop", 10);
+    add_leg(&items[0], "a", "bob", 1);
+    items[0].payment.up_to = items[0].payment.legs[0].up_to = items[0].payment.legs[1].up_to = true;
+    items[1] = change(KIND_REFUND, next_id - 1, 0);
+    struct call *call = batch_make(APP, REQUEST_ATOMIC, 2);
+    struct reader outcomes = driver_simulate(&driver, call, 0);
+    check_ok(outcome_read(&outcomes, &outcome));
+    assert_int_equal(outcome.code, CODE_OK);
+    call_free(call);
+    posted_check(APP, 2, 2);
+}
+
 /* A leader of release 0.6.2 logs such checks. */
 static void a_check_has_no_cap(void **state)
 {
@@ -444,10 +481,12 @@ int main(void)
         TEST(a_request_leaves_at_most_two_seconds_of_debt),
         TEST(matching_mandates_and_their_givers_counts),
         TEST(the_batches_of_ordinary_businesses_fit),
+        TEST(such_batches_also_fit_under_mandates),
         TEST(wide_payments_and_their_refunds_fit_also_when_resent),
         TEST(a_resend_of_an_aborted_batch_executes_nothing),
         TEST(a_resend_gets_its_outcome_although_it_fits_no_entry_any_more),
         TEST(legs_that_are_not_sent_are_bounded),
+        TEST(a_simulation_judges_the_amounts_that_earlier_items_leave),
         TEST(a_check_has_no_cap)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
