@@ -46,7 +46,7 @@ HIDING = {
                    shared=True, resend="pending")}
 NAMED = mixes.STOPPING | MUST_POST | HIDING | mixes.COSTLIEST
 CHOICES: dict[str, Sequence[Any]] = {
-    "action": mixes.ACTIONS, "legs": (1, 1, 4, 8, 16, 64), "payers": (1, 64, FULL, 4 * FULL),
+    "action": mixes.ACTIONS, "legs": (1, 1, 3, 4, 8, 16, 64), "payers": (1, 64, FULL, 4 * FULL),
     "payees": (1, 64, FULL), "split": (False, True), "credit": (False, False, False, True),
     "rules": (0, 0, 1, 3, 6, 16, 64), "rule": tuple(mixes.RULES), "mandates": (0, 0, 0, 1, 8, 64),
     "delegates": (1, 16), "long": (False, True), "raises": (0, 0, 1, 4, 16, 60, 200),
