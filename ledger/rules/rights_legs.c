@@ -9,7 +9,7 @@
 #include "ledger/model/rule.h"
 #include "ledger/rules/credit/terms.h"
 
-enum { GIVER_LOOKS = 3 }; /* how often a leg is compared with the patterns of a mandate's giver */
+#define GIVER_LOOKS 3U /* how often a leg is compared with the patterns of a mandate's giver */
 
 /* What rights ask about an account. */
 struct party {
@@ -95,7 +95,7 @@ static void mandate_cover(struct view *view, const struct rule *mandate, struct 
         if ((legs->foreign & leg_bit(i)) == 0 || !lends_debit(mandate, &leg->debit)) {
             continue;
         }
-        matches += 1 + (lent ? GIVER_LOOKS * giver.patterns_count : 0);
+        matches += 1U + (lent ? GIVER_LOOKS * giver.patterns_count : 0U);
         if (lent && !owns(&giver, &leg->debit)) {
             continue;
         }
