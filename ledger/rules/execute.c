@@ -286,25 +286,30 @@ void ledger_refuse(struct view *view, const struct execution *execution, uint64_
     ledger_record(view, command, form, decision);
 }
 
-static uint32_t atomic_usual_rows(const struct command *item)
+static int64_t larger(int64_t a, int64_t b)
 {
-    const uint32_t cost = command_cost(item);
-    const uint32_t rows = payment_follows(&item->payment) && cost > 1
-                              ? ATOMIC_LINKED_LEG_ROWS * cost
-                              : work_usual_rows(item);
-    return rows > ATOMIC_USUAL_ROWS_MIN ? rows : ATOMIC_USUAL_ROWS_MIN;
+    return a > b ? a : b;
+}
+
+static int64_t usual_counters(const struct payment *payment)
+{
+    const int64_t legs = payment->legs_count > ATOMIC_NARROW_LEGS ? 1
+                         : payment_follows(payment)               ? payment->legs_count
+                                                                  : ATOMIC_NARROW_LEGS;
+    return ATOMIC_COUNTERS * legs;
 }
 
 uint64_t work_extra_rows(const struct view *view, struct work_mark before,
                          const struct command *item)
 {
     const struct work_mark now = work_mark(view);
-    const int64_t usual_counters = item->payment.legs_count <= ATOMIC_NARROW_LEGS
-                                       ? ATOMIC_NARROW_COUNTERS
-                                       : ATOMIC_WIDE_COUNTERS;
-    const int64_t read = (int64_t)(now.rows - before.rows) - atomic_usual_rows(item);
-    const int64_t written =
-        ((int64_t)(now.counters - before.counters) - usual_counters) * ATOMIC_COUNTER_ROWS;
-    const int64_t extra = read > written ? read : written;
-    return extra > 0 ? (uint64_t)extra : 0;
+    const int64_t rows = (int64_t)(now.rows - before.rows);
+    const int64_t counters = (int64_t)(now.counters - before.counters);
+    const int64_t cost = command_cost(item);
+    const int64_t extra_rows =
+        payment_follows(&item->payment) && cost > 1
+            ? rows + counters - larger(ATOMIC_LINKED_LEG_ROWS * cost, ATOMIC_LINKED_ROWS_MIN)
+            : rows - larger(work_usual_rows(item), ATOMIC_USUAL_ROWS_MIN);
+    return (uint64_t)larger(
+        0, larger(extra_rows, (counters - usual_counters(&item->payment)) * ATOMIC_COUNTER_ROWS));
 }

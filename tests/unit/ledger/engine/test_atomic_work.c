@@ -282,10 +282,18 @@ static void the_batches_of_ordinary_businesses_fit(void **state)
     (void)state;
     payers_open(FULL);
     limits_make(3, "app:*", NULL);
-    payments_fill(FULL, 1);
-    for (uint32_t i = 0; i < 2 * FULL; i++) {
-        add_leg(&items[i / 2], payers[(i / 2 + 1 + i % 2) % FULL], "shop", 10);
+    uint64_t first = 0;
+    for (uint32_t held = 0; held < 2; held++) {
+        first = next_id;
+        payments_fill(FULL, 1);
+        for (uint32_t i = 0; i < 2 * FULL; i++) {
+            add_leg(&items[i / 2], payers[(i / 2 + 1 + i % 2) % FULL], "shop", 10);
+            items[i / 2].payment.kind = held == 1 ? KIND_HOLD : KIND_PLAIN;
+            items[i / 2].payment.hold_seconds = held * UINT64_C(3600);
+        }
+        posted_check(APP, FULL, FULL);
     }
+    items_follow(FULL, first, KIND_CAPTURE, 20); /* a total, so that each leg frees a part */
     posted_check(APP, FULL, FULL);
     payments_fill(FULL, 1);
     items_date(FULL);
