@@ -101,11 +101,29 @@ static enum status limit_get(struct store_txn *txn, enum table table, struct tex
     return status;
 }
 
+/* Most ids are new, so an absent one gets no copy, and a write has none to replace. */
+static enum status id_get(struct store_txn *txn, struct text key, uint64_t *seq)
+{
+    struct limit_copies *copies = &txn->store->limits;
+    const bool is_write = txn == &txn->store->write;
+    enum status status = STATUS_OK;
+    if (is_write && copies->maps[TABLE_PAYMENT_IDS].count > 0 &&
+        limit_copies_get(copies, TABLE_PAYMENT_IDS, key, seq, &status)) {
+        return status;
+    }
+    status = row_get(txn, TABLE_PAYMENT_IDS, key, seq);
+    if (is_write && status == STATUS_OK) {
+        limit_copies_keep(copies, TABLE_PAYMENT_IDS, key, seq);
+    }
+    return status;
+}
+
 enum status store_value(struct store_txn *txn, enum table table, struct text key, void *value)
 {
     const uint64_t number = key.size == sizeof(number) ? get_u64((const uint8_t *)key.data) : 0;
     return table == TABLE_ACCOUNTS         ? store_account(txn, number, value)
            : table == TABLE_ACCOUNT_IDS    ? store_account_number(txn, key, value)
+           : table == TABLE_PAYMENT_IDS    ? id_get(txn, key, value)
            : table == TABLE_USERS          ? user_get(txn, number, value)
            : table == TABLE_CREDITS        ? credits_get(txn, number, value)
            : table == TABLE_CURRENCIES     ? store_currency(txn, (uint32_t)number, value)

@@ -7,14 +7,16 @@
 
 static uint32_t copies_max(enum table table)
 {
-    return table == TABLE_COUNTERS ? store_sizes.counter_copies : store_sizes.limit_copies;
+    return table == TABLE_COUNTERS      ? store_sizes.counter_copies
+           : table == TABLE_PAYMENT_IDS ? ID_COPIES
+                                        : store_sizes.limit_copies;
 }
 
 void limit_copies_init(struct limit_copies *copies)
 {
     for (int i = 0; i < TABLE_COUNT; i++) {
         const enum table table = (enum table)i;
-        if (table_is_copied(table)) {
+        if (table_is_copied(table) || table == TABLE_PAYMENT_IDS) {
             map_init(&copies->maps[table], COUNTER_KEY_BYTES, table_kinds[table].value_bytes + 1,
                      copies_max(table));
         }

@@ -2,6 +2,9 @@
  * Decoded copies of the rows that a payment under limits reads: rules, mandates, the lists of those
  * in force, and counters. They belong to the write transaction, and always equal its rows, because
  * each write goes to LMDB first and then here. The oldest copy of a table makes room for a new one.
+ *
+ * Payment ids that were found have copies too, because each pass over an atomic batch looks up the
+ * same originals. Such a row never changes.
  */
 #ifndef LEDGER_LIMIT_COPIES_H
 #define LEDGER_LIMIT_COPIES_H
@@ -10,7 +13,7 @@
 #include "ledger/storage/map.h"
 
 struct limit_copies {
-    struct map maps[TABLE_COUNT]; /* only of those four tables */
+    struct map maps[TABLE_COUNT]; /* only of those tables */
     uint64_t added[TABLE_COUNT];  /* copies so far: the tag of the newest */
     struct rules rules;           /* filled by state_rules */
 };

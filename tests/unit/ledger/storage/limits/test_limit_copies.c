@@ -166,6 +166,13 @@ static void covering_check(struct view *view, u128 max, u128 used)
     assert_true(rules->list[0].max == max && rule.max == max && counter.used == used);
 }
 
+static bool last_payment_is_known(void)
+{
+    const struct uuid id = uuid_of(next_id - 1);
+    uint64_t seq = 0;
+    return state_payment_seq(&driver.ledger->store_view.view, &id, &seq);
+}
+
 static void unwritten_changes_make(void)
 {
     limits_make();
@@ -174,12 +181,14 @@ static void unwritten_changes_make(void)
     EXPECT(NOBODY, max_update("covering", 15), OK);
     EXPECT(NOBODY, pay("alice", "shop", 5), OK);
     covering_check(&driver.ledger->store_view.view, 15, 15);
+    assert_true(last_payment_is_known());
 }
 
 static void written_state_check(void)
 {
     check_ok(ledger_begin(driver.ledger));
     covering_check(&driver.ledger->store_view.view, 100, 10);
+    assert_false(last_payment_is_known());
     driver_restart(&driver);
 }
 
@@ -265,7 +274,7 @@ static void the_copies_hold_80000_counters_in_32_mib(void **state)
     size_t bytes = sizeof(copies);
     limit_copies_init(&copies);
     for (int table = 0; table < TABLE_COUNT; table++) {
-        for (uint64_t key = 1; key <= KEYS && table_is_copied(table); key++) {
+        for (uint64_t key = 1; key <= KEYS && copies.maps[table].count_max > 0; key++) {
             limit_copies_keep(&copies, table, key_of_number(&key), value);
         }
         const struct map *map = &copies.maps[table];
