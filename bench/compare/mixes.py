@@ -81,12 +81,12 @@ STOPPING = {
     "dated-captures": Mix("capture", items=590, legs=64, split=True, mandates=64, delegates=16,
                           raises=16, dates="decades")}
 SPREAD = Mix(legs=8, payers=4 * FULL, payees=FULL, split=True)
-HEAVY = SPREAD._replace(legs=4, long=True, metadata=4080)
+HEAVY = SPREAD._replace(action="capture", long=True, metadata=4080)
 # The costliest accepted batches that bench/costly has found.
 COSTLIEST = {
-    "raised-lowerings": HEAVY._replace(action="lower", mandates=3, raises=1, lowerings=3),
-    "raised-captures": HEAVY._replace(action="capture", mandates=3, raises=4),
-    "raised-orders": HEAVY._replace(action="capture", legs=3, rules=3, raises=3)}
+    "wide-captures": HEAVY,
+    "credit-captures": HEAVY._replace(legs=7, split=False, credit=True),
+    "raised-captures": HEAVY._replace(legs=1, split=False, rules=6, raises=9)}
 
 
 def key_of(user: str) -> str:

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from . import arguments, mixes
-from .mixes import FULL, SPREAD, Mix
+from .mixes import FULL, HEAVY, SPREAD, Mix
 
 MULTIPLE_MAX = 20
 PLAIN_EVERY = 5  # mixes, because the machine's speed drifts
@@ -41,7 +41,10 @@ HIDING = {
     "walks": Mix("release", legs=4, rules=1, raises=70),
     "counters": SPREAD._replace(action="raise", rules=6),
     "rules": Mix("raise", legs=4, rules=24),
-    "metadata": SPREAD._replace(action="capture", rules=3, long=True, metadata=4080),
+    "metadata": HEAVY._replace(rules=3),
+    "lowerings": HEAVY._replace(action="lower", legs=4, mandates=3, raises=1, lowerings=3),
+    "restored": HEAVY._replace(legs=3, rules=3, raises=2),
+    "lookups": HEAVY._replace(legs=1, rules=6, raises=6),  # its ids nearly fill a run of the index
     "amounts": Mix("refund", legs=64, payees=64, split=True, rules=64, rule="approvers", long=True,
                    shared=True, resend="pending")}
 NAMED = mixes.STOPPING | MUST_POST | HIDING | mixes.COSTLIEST
