@@ -155,7 +155,7 @@ static bool survey_item(struct ledger *ledger, const struct execution *execution
     struct view *view = &ledger->trial.view;
     struct ledger_request *request = item->request;
     const struct payment *payment = &command->payment;
-    const struct work_mark before = work_mark(view);
+    const struct work_mark before = work_mark(&ledger->trial);
     const uint32_t sent_legs = payment_follows(payment) ? 1 : payment->legs_count;
     const bool has_effects = payment_has_extras(payment) || payment->kind == KIND_LOWER ||
                              payment_is_forced_capture(payment);
@@ -181,7 +181,7 @@ static bool survey_item(struct ledger *ledger, const struct execution *execution
         return true;
     }
     const bool surveyed = survey_limited(ledger, execution, request, command, survey);
-    survey->extra_rows += work_extra_rows(view, before, command);
+    survey->extra_rows += work_extra_rows(&ledger->trial, before, command);
     survey->too_large |= request->simulated && survey->sides / 2 > SIMULATE_LEGS_MAX;
     return surveyed;
 }

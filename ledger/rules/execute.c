@@ -285,31 +285,3 @@ void ledger_refuse(struct view *view, const struct execution *execution, uint64_
     decision->code = code;
     ledger_record(view, command, form, decision);
 }
-
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
-static int64_t usual_counters(const struct payment *payment)
-{
-    const int64_t legs = payment->legs_count > ATOMIC_NARROW_LEGS ? 1
-                         : payment_follows(payment)               ? payment->legs_count
-                                                                  : ATOMIC_NARROW_LEGS;
-    return ATOMIC_COUNTERS * legs;
-}
-
-uint64_t work_extra_rows(const struct view *view, struct work_mark before,
-                         const struct command *item)
-{
-    const struct work_mark now = work_mark(view);
-    const int64_t rows = (int64_t)(now.rows - before.rows);
-    const int64_t counters = (int64_t)(now.counters - before.counters);
-    const int64_t cost = command_cost(item);
-    const int64_t extra_rows =
-        payment_follows(&item->payment) && cost > 1
-            ? rows + counters - larger(ATOMIC_LINKED_LEG_ROWS * cost, ATOMIC_LINKED_ROWS_MIN)
-            : rows - larger(work_usual_rows(item), ATOMIC_USUAL_ROWS_MIN);
-    return (uint64_t)larger(
-        0, larger(extra_rows, (counters - usual_counters(&item->payment)) * ATOMIC_COUNTER_ROWS));
-}

@@ -72,20 +72,6 @@ static inline uint32_t work_usual_rows(const struct command *command)
            (has_original ? WORK_ORIGINAL_ROWS : 0);
 }
 
-/* What a view has done so far. */
-struct work_mark {
-    uint64_t rows, counters;
-};
-
-static inline struct work_mark work_mark(const struct view *view)
-{
-    return (struct work_mark){view->rows_read + view->walk_rows, view->counters_written};
-}
-
-/* What an item of an atomic batch has added to ATOMIC_EXTRA_ROWS_MAX since the mark. */
-uint64_t work_extra_rows(const struct view *view, struct work_mark before,
-                         const struct command *item);
-
 /*
  * Estimates, in rows, of work that is done only when an entry is applied and answered. The leader
  * adds them to the rows that it has read, so that they count towards the size of the entry.

@@ -47,6 +47,38 @@ static bool rest_has_used_id(const struct group *group, struct reader rest, uint
     return false;
 }
 
+static int64_t larger(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+static int64_t usual_counters(const struct payment *payment)
+{
+    const int64_t legs = payment->legs_count > ATOMIC_NARROW_LEGS ? 1
+                         : payment_follows(payment)               ? payment->legs_count
+                                                                  : ATOMIC_NARROW_LEGS;
+    return ATOMIC_COUNTERS * legs;
+}
+
+uint64_t work_extra_rows(const struct overlay *trial, struct work_mark before,
+                         const struct command *item)
+{
+    const struct work_mark now = work_mark(trial);
+    const int64_t rows = (int64_t)(now.rows - before.rows);
+    const int64_t counters = (int64_t)(now.counters - before.counters);
+    const int64_t cost = command_cost(item);
+    const int64_t extra_rows =
+        payment_follows(&item->payment) && cost > 1
+            ? rows + counters - larger(ATOMIC_LINKED_LEG_ROWS * cost, ATOMIC_LINKED_ROWS_MIN)
+            : rows - larger(work_usual_rows(item), ATOMIC_USUAL_ROWS_MIN);
+    const int64_t counter_rows = (counters - usual_counters(&item->payment)) * ATOMIC_COUNTER_ROWS;
+    /* The index of holds by account makes the commit write a page for each account. */
+    const int64_t accounts =
+        payment_holds(&item->payment) ? (int64_t)(now.accounts - before.accounts) : 0;
+    const int64_t account_rows = (accounts - ATOMIC_HOLD_ACCOUNTS) * ATOMIC_HOLD_ACCOUNT_ROWS;
+    return (uint64_t)larger(larger(0, extra_rows), larger(counter_rows, account_rows));
+}
+
 /* Finds the first payment that is refused after those before it; group->count where there is none.
  */
 static enum status run_trial(const struct group *group, struct reader items, uint32_t *culprit,
@@ -71,10 +103,10 @@ static enum status run_trial(const struct group *group, struct reader items, uin
         }
         struct execution execution = execution_of(group, number);
         execution.claim = group->execution.claim;
-        const struct work_mark before = work_mark(&trial->view);
+        const struct work_mark before = work_mark(trial);
         ledger_execute(&trial->view, &execution, group->first_seq + number, &command, form,
                        decision);
-        extra_rows += work_extra_rows(&trial->view, before, &command);
+        extra_rows += work_extra_rows(trial, before, &command);
         /* The expected code of the first refused payment, or of the last one, fixes all others. */
         if (execution.claim != NULL && (decision->code != CODE_OK || number + 1 == group->count)) {
             decision->code = void_code(&trial->view, item.expected, decision->code);

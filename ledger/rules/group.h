@@ -30,6 +30,23 @@ struct group {
     struct group_bar *bar;
 };
 
+/* What a trial has done so far. */
+struct work_mark {
+    uint64_t rows, counters, accounts;
+};
+
+static inline struct work_mark work_mark(const struct overlay *trial)
+{
+    return (struct work_mark){.rows = trial->view.rows_read + trial->view.walk_rows,
+                              .counters = trial->view.counters_written,
+                              .accounts = trial->maps[TABLE_ACCOUNTS].count};
+}
+
+/* The extra rows of the item that the trial has taken since the mark. The usual
+ * rows of a full batch are far more than its cap, so slow work weighs more here. */
+uint64_t work_extra_rows(const struct overlay *trial, struct work_mark before,
+                         const struct command *item);
+
 /* Told about each payment of the group in order, after it was recorded. */
 typedef void (*group_visit)(void *data, uint32_t number, const struct entry_item *item,
                             const struct command *command, const struct decision *decision);

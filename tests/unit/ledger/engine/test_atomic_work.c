@@ -229,6 +229,27 @@ static void wide_holds_have_few_usual_rows(void **state)
     refused_check(APP, COUNT);
 }
 
+static void holds_on_many_accounts_count(void **state)
+{
+    (void)state;
+    enum { LEGS = 8, COUNT = FULL / LEGS };
+    payers_open(FULL);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        items[i] = make_hold(next_id++, payers[i * LEGS], "shop", 1, 3600);
+        for (uint32_t leg = 1; leg < LEGS; leg++) {
+            add_leg(&items[i], payers[i * LEGS + leg], "shop", 1);
+        }
+    }
+    posted_check(APP, COUNT, COUNT); /* 98,304 rows */
+    for (uint32_t i = 0; i < FULL / LEGS_MAX; i++) {
+        items[i] = make_hold(next_id++, payers[i * LEGS_MAX], "shop", 1, 3600);
+        for (uint32_t leg = 1; leg < LEGS_MAX; leg++) {
+            add_leg(&items[i], payers[i * LEGS_MAX + leg], "shop", 1);
+        }
+    }
+    refused_check(APP, FULL / LEGS_MAX);
+}
+
 /* These payments read fewer rows than is usual for their legs. */
 static void counters_that_are_written_count(void **state)
 {
@@ -485,6 +506,7 @@ int main(void)
         TEST(dated_wide_payments_stop_at_the_cap),
         TEST(the_raises_of_holds_weigh_more_than_other_rows),
         TEST(wide_holds_have_few_usual_rows),
+        TEST(holds_on_many_accounts_count),
         TEST(counters_that_are_written_count),
         TEST(a_request_leaves_at_most_two_seconds_of_debt),
         TEST(matching_mandates_and_their_givers_counts),
