@@ -41,7 +41,7 @@ HIDING = {
     "walks": Mix("release", legs=4, rules=1, raises=70),
     "counters": SPREAD._replace(action="raise", rules=6),
     "rules": Mix("raise", legs=4, rules=24),
-    "metadata": HEAVY._replace(rules=3),
+    "accounts": HEAVY, "metadata": HEAVY._replace(payers=2048, payees=2048, rules=3),
     "lowerings": HEAVY._replace(action="lower", legs=4, mandates=3, raises=1, lowerings=3),
     "restored": HEAVY._replace(legs=3, rules=3, raises=2),
     "lookups": HEAVY._replace(legs=1, rules=6, raises=6),  # its ids nearly fill a run of the index
