@@ -84,9 +84,9 @@ SPREAD = Mix(legs=8, payers=4 * FULL, payees=FULL, split=True)
 HEAVY = SPREAD._replace(action="capture", long=True, metadata=4080)
 # The costliest accepted batches that bench/costly has found.
 COSTLIEST = {
-    "wide-captures": HEAVY._replace(payers=2048, payees=2048),
+    "wide-captures": HEAVY._replace(payers=1024, payees=1024),
     "widest-captures": HEAVY._replace(legs=LEGS_MAX, payers=1024, payees=1024),
-    "raised-captures": HEAVY._replace(legs=1, split=False, rules=6, raises=9)}
+    "raised-captures": HEAVY._replace(legs=1, split=False, metadata=0, rules=1, raises=10)}
 
 
 def key_of(user: str) -> str:

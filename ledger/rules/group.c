@@ -68,7 +68,7 @@ uint64_t work_extra_rows(const struct overlay *trial, struct work_mark before,
     const int64_t counters = (int64_t)(now.counters - before.counters);
     const int64_t cost = command_cost(item);
     const int64_t extra_rows =
-        payment_follows(&item->payment) && cost > 1
+        payment_follows(&item->payment)
             ? rows + counters - larger(ATOMIC_LINKED_LEG_ROWS * cost, ATOMIC_LINKED_ROWS_MIN)
             : rows - larger(work_usual_rows(item), ATOMIC_USUAL_ROWS_MIN);
     const int64_t counter_rows = (counters - usual_counters(&item->payment)) * ATOMIC_COUNTER_ROWS;

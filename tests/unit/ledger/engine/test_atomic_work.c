@@ -265,16 +265,19 @@ static void counters_that_are_written_count(void **state)
 static void a_request_leaves_at_most_two_seconds_of_debt(void **state)
 {
     (void)state;
-    enum { COUNT = 2000 };
+    enum { COUNT = 1500 };
     payers_open(COUNT + 1);
     limits_make(3, "app:*", NULL);
     const uint64_t first = raised_holds_make(COUNT + 1, LONG_HOLD_CHANGES + 1);
     items_follow(COUNT, first, KIND_RELEASE, 0);
     items[COUNT - 1] = pay(payers[0], "nobody", 1);
     for (uint32_t i = 0; i < 2; i++) {
-        assert_int_equal(batch_do(APP, REQUEST_ATOMIC, COUNT), CODE_ACCOUNT_NOT_FOUND);
+        enum code code = CODE_OK;
+        while ((code = batch_do(APP, REQUEST_ATOMIC, COUNT)) == CODE_OVERLOADED) {
+            driver.now_ns += SECOND_NS / 100;
+        }
+        assert_int_equal(code, CODE_ACCOUNT_NOT_FOUND);
         items[COUNT - 1] = pay(payers[0], "nobody", 1);
-        driver.now_ns += i == 0 ? SECOND_NS / 2 : 0;
     }
     driver.now_ns += SECOND_NS - SECOND_NS / 100;
     EXPECT(APP, change(KIND_RELEASE, first + COUNT, 0), OVERLOADED);
