@@ -84,8 +84,8 @@ SPREAD = Mix(legs=8, payers=4 * FULL, payees=FULL, split=True)
 HEAVY = SPREAD._replace(action="capture", long=True, metadata=4080)
 # The costliest accepted batches that bench/costly has found.
 COSTLIEST = {
-    "wide-captures": HEAVY._replace(payers=1024, payees=1024),
-    "widest-captures": HEAVY._replace(legs=LEGS_MAX, payers=1024, payees=1024),
+    "wide-refunds": HEAVY._replace(action="refund", metadata=0),
+    "wide-captures": HEAVY._replace(payers=1024, payees=1024, metadata=0),
     "raised-captures": HEAVY._replace(legs=1, split=False, metadata=0, rules=1, raises=10)}
 
 

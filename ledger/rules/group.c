@@ -63,18 +63,21 @@ static int64_t usual_counters(const struct payment *payment)
 uint64_t work_extra_rows(const struct overlay *trial, struct work_mark before,
                          const struct command *item)
 {
+    const struct payment *payment = &item->payment;
     const struct work_mark now = work_mark(trial);
-    const int64_t rows = (int64_t)(now.rows - before.rows);
-    const int64_t counters = (int64_t)(now.counters - before.counters);
     const int64_t cost = command_cost(item);
+    const int64_t counters = (int64_t)(now.counters - before.counters);
+    int64_t rows = (int64_t)(now.rows - before.rows);
+    int64_t accounts = 0;
+    if (payment_holds(payment)) { /* the index of holds has a row and a page for each account */
+        rows += ATOMIC_HOLD_LEG_ROWS * (cost - 1);
+        accounts = (int64_t)(now.accounts - before.accounts);
+    }
     const int64_t extra_rows =
-        payment_follows(&item->payment)
+        payment_follows(payment)
             ? rows + counters - larger(ATOMIC_LINKED_LEG_ROWS * cost, ATOMIC_LINKED_ROWS_MIN)
             : rows - larger(work_usual_rows(item), ATOMIC_USUAL_ROWS_MIN);
-    const int64_t counter_rows = (counters - usual_counters(&item->payment)) * ATOMIC_COUNTER_ROWS;
-    /* The index of holds by account makes the commit write a page for each account. */
-    const int64_t accounts =
-        payment_holds(&item->payment) ? (int64_t)(now.accounts - before.accounts) : 0;
+    const int64_t counter_rows = (counters - usual_counters(payment)) * ATOMIC_COUNTER_ROWS;
     const int64_t account_rows = (accounts - ATOMIC_HOLD_ACCOUNTS) * ATOMIC_HOLD_ACCOUNT_ROWS;
     return (uint64_t)larger(larger(0, extra_rows), larger(counter_rows, account_rows));
 }
