@@ -1,4 +1,4 @@
-"""Lost writes in a running node's LMDB file: a leaf page gets back its older content."""
+"""Faults in a node's LMDB file that no checksum shows: a lost write, and a wrong counter."""
 import os
 import struct
 
@@ -9,6 +9,7 @@ HEADER_BYTES = 16
 BRANCH = 1
 META_MAIN_ROOT, META_TRANSACTION = 128, 144
 TABLE_ROOT = 40
+COUNTERS_TAG, COUNTER_BYTES, COUNTER_USED = 17, 56, 24
 
 
 def nodes(data, page):
@@ -74,3 +75,24 @@ async def lose_write(cluster, number, table, before):
         for page, keys in changed.items():
             file.seek(page * PAGE_BYTES + 8)
             file.write(content(before, max(old, key=lambda one: len(old[one] & keys))))
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return struct.pack("<I", crc ^ 0xFFFFFFFF)
+
+
+def counter_set(cluster, number, used):
+    """Changes the amount in the only limit counter of a stopped node."""
+    with open(ledger_path(cluster, number), "r+b") as file:
+        data = file.read()
+        page, = leaves(data, "counters")
+        (key, _, at), = nodes(data, page)
+        row = bytearray(data[at:at + COUNTER_BYTES])
+        struct.pack_into("<Q", row, COUNTER_USED, used)
+        file.seek(at)
+        file.write(row + crc32c(bytes([COUNTERS_TAG, len(key)]) + key + row))

@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import pathlib
 import signal
-import uuid
 
 from backups import Backup, prepared
 from book import Book, posted
@@ -14,7 +13,7 @@ from client import Lost, RpcError, payment
 from cluster import PATIENCE, wait_until
 from harness import case
 from journal_transfer import killed_after
-from lmdb_pages import committed, lose_write
+from lmdb_pages import committed, counter_set, lose_write
 from raft_files import Ledger, batches, closed_segments, flip
 from releases import FOURTH, release_build
 from waits import proceed, reported_wait
@@ -57,20 +56,23 @@ async def write_lost(ledger, client, number, table, params):
 
 
 async def follower_voids(run, raft=SHORT_LOG):
-    """Node 2 has a stale limit counter, and voids a valid hold. Returns the ledger and its id."""
+    """Node 2 has a wrong limit counter, and voids a valid hold. Returns the ledger and its id."""
     ledger, client = await node_3_left_behind(run, raft=raft)
+    cluster = ledger.cluster
     await client.call("rule.create", {"id": "limit", "debit": ledger.account, "max": "2",
-                                      "currency": ledger.book.currency, "per": "total",
-                                      "restores": True})
-    first, second, third = (payment(ledger.account, ledger.book.bank, 1, hold_seconds=3600)
-                            for _ in range(3))
+                                      "currency": ledger.book.currency, "per": "total"})
+    first, second = (payment(ledger.account, ledger.book.bank, 1, hold_seconds=3600)
+                     for _ in range(2))
     await client.call("payment.create", first)
-    await write_lost(ledger, client, 2, "counters",
-                     {"id": str(uuid.uuid4()), "release": first["id"]})
-    await client.call("payment.create", second)  # the scrub trusts a counter that was updated
-    await client.call("payment.create", third)
+    await cluster.wait_equal()
+    await ledger.stop(2)  # a running node decides from its copy of the counter
+    counter_set(cluster, 2, 2)
+    cluster.start(2)
+    await cluster.lead(1)
+    client = await run.client(cluster, 1)
+    await client.call("payment.create", second)
     await ledger.logged(2, "no majority agrees")
-    return ledger, third["id"]
+    return ledger, second["id"]
 
 
 async def stands(ledger, hold):

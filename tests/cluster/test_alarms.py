@@ -13,6 +13,7 @@ from book import Book
 from client import RpcError, payment
 from cluster import wait_until
 from harness import TREE, Skip, case, require_program
+from lmdb_pages import crc32c
 from preload import preloaded
 
 REAL_TIMEOUTS = True
@@ -167,15 +168,6 @@ async def has_problem(cluster, number, code):
 async def silent(cluster, number):
     await wait_until("silence", 20, lambda: has_problem(cluster, number, "node_silent"))
     return await scrape(cluster)
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return struct.pack("<I", crc ^ 0xFFFFFFFF)
 
 
 def misfile(cluster, number, code):
