@@ -254,12 +254,25 @@ static void a_release_reads_each_limit_once_for_all_raises(void **state)
     assert_true(work_rows(driver.ledger) - rows < (uint64_t)6 * IN_FORCE_MAX);
 }
 
-/* The driver fails at a check whose verdict differs. */
+static uint32_t verdict_of_first_item(void)
+{
+    struct call *call = batch_make(ALICE, REQUEST_ATOMIC, 1);
+    const struct execution execution = {.time_ns = driver.now_ns, .replicated = true};
+    uint32_t verdict = 0;
+    check_ok(ledger_begin(driver.ledger));
+    check_ok(simulate_check(driver.ledger, &execution, call->request.bytes, &verdict));
+    call_free(call);
+    return verdict;
+}
+
+/* The driver fails at a check whose verdict differs. A check of a hopeless batch executes nothing,
+ * so the test also checks a batch that can succeed. */
 static void a_check_has_no_budget(void **state)
 {
     (void)state;
     driver.ledger->logs_checks = true;
     items_fill(CAPPED - 2, KIND_LOWER, hold);
+    const uint32_t verdict = verdict_of_first_item();
     items[CAPPED - 2] = pay("alice", "nobody", 1);
     assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, CAPPED - 1), CODE_ACCOUNT_NOT_FOUND);
     struct call *call = batch_make(ALICE, REQUEST_ATOMIC, CAPPED - 1); /* it logs only a check */
@@ -272,6 +285,7 @@ static void a_check_has_no_budget(void **state)
     assert_false(driver_apply_entry(&driver, entry).disputed);
     assert_int_equal(call_code(call, CAPPED - 2), CODE_ACCOUNT_NOT_FOUND);
     call_free(call);
+    assert_int_equal(verdict_of_first_item(), verdict);
 }
 
 static uint64_t wide_payment(void)
