@@ -242,13 +242,10 @@ bool money_split(struct text text, struct text *number, struct text *currency)
 
 struct text currency_upper(struct text code, char room[CURRENCY_CODE_BYTES_MAX])
 {
-    if (code.size > CURRENCY_CODE_BYTES_MAX) {
-        return code;
-    }
-    for (size_t i = 0; i < code.size; i++) {
+    for (size_t i = 0; i < CURRENCY_CODE_BYTES_MAX && i < code.size; i++) {
         room[i] = (char)toupper((uint8_t)code.data[i]);
     }
-    return (struct text){room, code.size};
+    return code.size > CURRENCY_CODE_BYTES_MAX ? code : (struct text){room, code.size};
 }
 
 bool i128_parse(struct text text, i128 *value)
