@@ -186,8 +186,7 @@ static bool survey_item(struct ledger *ledger, const struct execution *execution
     return surveyed;
 }
 
-/* A simulation's permissions depend on its amounts, so it judges none that lacks earlier effects.
- */
+/* A simulation's permissions depend on its amounts, so it stops once those need earlier effects. */
 static bool survey_has_ended(const struct survey *survey, const struct ledger_request *request)
 {
     return survey->overloaded || survey->unsent_legs > ATOMIC_UNSENT_LEGS_MAX ||

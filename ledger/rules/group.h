@@ -22,8 +22,7 @@ struct group {
     struct execution execution;
     uint64_t first_seq; /* of its first payment */
     uint32_t count;
-    /* Only on the leader: the trial stops at ATOMIC_EXTRA_ROWS_MAX, with a bar of batch_too_large.
-     */
+    /* Only on the leader: the trial stops at ATOMIC_EXTRA_ROWS_MAX, with batch_too_large. */
     bool is_capped;
     /* If it is set, nothing was executed. The leader then leaves the whole group out of the entry.
      * A group that is in the log already is void. */
@@ -42,8 +41,8 @@ static inline struct work_mark work_mark(const struct overlay *trial)
                               .accounts = trial->maps[TABLE_ACCOUNTS].count};
 }
 
-/* The extra rows of the item that the trial has taken since the mark. The usual
- * rows of a full batch are far more than its cap, so slow work weighs more here. */
+/* The extra rows of the item that the trial has taken since the mark. The usual rows of a full
+ * batch are far more than its cap, so slow work weighs more here. */
 uint64_t work_extra_rows(const struct overlay *trial, struct work_mark before,
                          const struct command *item);
 

@@ -114,8 +114,7 @@ static void counters_lower(struct restoring *restoring, const struct rule *rule,
     }
 }
 
-/* Notes that the legs of `freed` return to the mandates and rules that counted them at `then_ns`.
- */
+/* Notes that the legs of `freed` return to the limits that counted them at `then_ns`. */
 static void covers_restore(struct restoring *restoring, const struct covers *counted,
                            int64_t then_ns, const struct payment *freed)
 {

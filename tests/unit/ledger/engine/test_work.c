@@ -140,8 +140,7 @@ static void replays_submit(void)
                  count);
 }
 
-/* Dated payments of 64 legs, of which about 80 reach the cap. One may abort it before its resend.
- */
+/* About 80 dated payments of 64 legs reach the cap. One may abort the batch before its resend. */
 static void dated_submit(void)
 {
     const uint32_t count = 70 + (uint32_t)model_below(&world, 40);
