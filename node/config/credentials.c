@@ -88,13 +88,12 @@ enum credentials_verdict credentials_read(const struct config *config,
                                .cas = tls_context_trust(context)};
     const struct digest key = tls_context_key(context);
     read.names_host = tls_context_names(context, config_self(config)->client_host);
-    const bool is_usable = chain_check(config, context, in_use, &read.ends, error);
+    char chain_fault[CREDENTIALS_ERROR_BYTES];
+    const bool is_usable = chain_check(config, context, in_use, &read.ends, chain_fault);
     tls_context_close(context);
-    if (!is_usable && in_use != NULL) {
-        return CREDENTIALS_UNVERIFIED;
-    }
-    if (!is_usable) { /* a sole voter pays even so, and a reload can bring other files */
-        log_warn(PART, "%s", error);
+    if (!is_usable && in_use == NULL) {
+        /* A sole voter pays even so, and a reload can bring other files. */
+        log_warn(PART, "%s", chain_fault);
     }
     if (is_revoked(config, &key, &read.revoked, error)) {
         return CREDENTIALS_INVALID;
@@ -110,6 +109,10 @@ enum credentials_verdict credentials_read(const struct config *config,
                        "%s: is the certificate of node %u, and this is node %u", config->tls_cert,
                        named, self);
         return CREDENTIALS_INVALID;
+    }
+    if (!is_usable && in_use != NULL) {
+        (void)snprintf(error, CREDENTIALS_ERROR_BYTES, "%s", chain_fault);
+        return CREDENTIALS_UNVERIFIED;
     }
     *found = read;
     return CREDENTIALS_GOOD;

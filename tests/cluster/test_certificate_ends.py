@@ -51,6 +51,14 @@ async def a_certificate_that_begins_later_stops_a_reload_but_no_start(run):
 
 
 @case(60)
+async def a_fault_that_stops_a_start_is_reported_before_one_of_the_chain(run):
+    cluster = await run.started(nodes=1)
+    issue(cluster, "node1", "ca", 90, NODE.format(2), 1 / 24)
+    await shown(cluster, 1, "the file", lambda now: problems(now, "config_invalid"), 40)
+    assert re.search("the next start would fail: .*certificate of node 2", cluster.log_text(1))
+
+
+@case(60)
 async def the_earliest_end_of_the_chain_is_reported(run):
     cluster = await run.started(nodes=1)
 
