@@ -21,7 +21,7 @@ enum {
 struct commit_pace {
     uint64_t ended_ns;
     uint64_t took_ns;
-    bool delayed_payments;
+    bool delayed_payments; /* and no slow atomic batch has taken the thread since */
     uint64_t first_applied_ns, last_applied_ns; /* of the entries since then; 0: none */
 };
 

@@ -35,9 +35,12 @@ struct ledger_entry *ledger_writes_verify(struct ledger_thread *thread, int64_t 
     const struct ledger_effort effort = ledger_effort(thread->options.ledger);
     if ((effort.has_extra_cost || effort.has_atomic) && !MUTANT("costly-batches-pipelined")) {
         const uint64_t now_ns = clock_monotonic_ns(thread->options.clock);
-        if (effort.has_extra_cost ||
-            now_ns - begun_ns > (uint64_t)FAIR_COSTLY_VERIFY_MS * NS_PER_MS) {
+        const bool is_slow = now_ns - begun_ns > (uint64_t)FAIR_COSTLY_VERIFY_MS * NS_PER_MS;
+        if (effort.has_extra_cost || is_slow) {
             contention_extend(thread, now_ns, FAIR_AFTER_COSTLY_MS);
+        }
+        if (effort.has_atomic && is_slow) { /* writes have had their share since the last commit */
+            thread->pace.delayed_payments = false;
         }
     }
     return entry;
