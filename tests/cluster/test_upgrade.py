@@ -97,6 +97,12 @@ async def there_and_back(run, cluster, book, stream, new):
     assert "payledger cluster upgrade" in await wait_until("no problems", 20, well)
     gone = await cluster.follower()
     cluster.kill(gone)
+
+    async def missed():  # a node refreshes its status periodically
+        views = [await cluster.status(number) for number in cluster.nodes if number != gone]
+        return not any(row["reachable"] for view in views for row in view["nodes"]
+                       if row["id"] == gone)
+    await wait_until(f"the others show node {gone} as unreachable", 10, missed)
     done = pay_tool(cluster, "cluster", "upgrade", "--timeout", "1500", status=UNREACHABLE)
     assert f"node {gone} is unreachable" in done.stderr and "(not_now)" in done.stderr, done.stderr
     cluster.start(gone, build=new)
