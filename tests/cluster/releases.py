@@ -13,7 +13,7 @@ from harness import TREE, Skip
 
 FIRST, SECOND, THIRD, FOURTH = "ce315c18", "beb403e3", "75058d70", "c8ce1963"
 FIFTH, SIXTH, SEVENTH, EIGHTH = "4afd7926", "39622711", "57ecea50", "b9dde93b"
-NINTH = "5e21c8a8"
+NINTH, TENTH = "5e21c8a8", "c0f4f108"
 DATA, TRY_AGAIN, CONFIG = 65, 75, 78  # exit statuses
 ARCHIVES = pathlib.Path(TREE, "tests", "releases", "data")
 LIBRARIES = pathlib.Path(TREE, "tests", "releases", "libraries")

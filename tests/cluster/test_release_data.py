@@ -15,8 +15,8 @@ from cluster import patient, wait_until
 from harness import case
 from preload import preloaded
 from releases import (CONFIG, DATA, EIGHTH, FIFTH, FIRST, FOURTH, HUGE, NINTH, ODD_REFERENCES,
-                      SECOND, SEVENTH, SIXTH, THIRD, TRY_AGAIN, check_answers, check_odd_references,
-                      daemon, take_over, unpacked)
+                      SECOND, SEVENTH, SIXTH, TENTH, THIRD, TRY_AGAIN, check_answers,
+                      check_odd_references, daemon, take_over, unpacked)
 
 
 def files_of(directory):
@@ -37,7 +37,7 @@ async def directories_start(run, commit):
     shutil.move(old / "data", cluster.dir)
     for number in cluster.nodes:
         cluster.vouch(number, check=True)
-    converts = (commit not in (SIXTH, SEVENTH, EIGHTH, NINTH)
+    converts = (commit not in (SIXTH, SEVENTH, EIGHTH, NINTH, TENTH)
                 or "MB in store format" in daemon(cluster, "test"))
     client = await started(run, cluster)
     await check_answers(client, answers)
@@ -97,6 +97,11 @@ async def the_directories_of_the_ninth_release_start(run):
 
 
 @case(180)
+async def the_directories_of_the_tenth_release_start(run):
+    await directories_start(run, TENTH)
+
+
+@case(180)
 async def the_backup_and_a_survivor_of_the_second_release_are_restored(run):
     await backup_and_survivor_are_restored(run, SECOND)
 
@@ -136,6 +141,11 @@ async def the_backup_and_a_survivor_of_the_ninth_release_are_restored(run):
     await backup_and_survivor_are_restored(run, NINTH)
 
 
+@case(180)
+async def the_backup_and_a_survivor_of_the_tenth_release_are_restored(run):
+    await backup_and_survivor_are_restored(run, TENTH)
+
+
 def missing(cluster, source, **env):
     done = cluster.daemon("missing", "--from", str(source), "--node",
                           f"127.0.0.1:{cluster.nodes[1].client_port}", env=env)
@@ -156,7 +166,7 @@ async def missing_reads_the_ledger_of_every_release(run):
                                  (THIRD, "data/node1", 81), (FOURTH, "data/node1", 81),
                                  (FIFTH, "data/node1", 81), (SIXTH, "data/node1", 81),
                                  (SEVENTH, "data/node1", 81), (EIGHTH, "data/node1", 81),
-                                 (NINTH, "data/node1", 81)):
+                                 (NINTH, "data/node1", 81), (TENTH, "data/node1", 81)):
         cluster, old, _ = unpacked(run, commit, 1)
         source, temporary = old / name, pathlib.Path(cluster.dir, "tmp")
         temporary.mkdir()
@@ -209,7 +219,7 @@ async def an_interrupted_missing_leaves_no_copy_of_the_ledger(run):
 
 @case(180)
 async def the_stopped_nodes_of_later_releases_are_checked_and_backed_up(run):
-    for commit in (SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH):
+    for commit in (SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH):
         cluster, old, _ = unpacked(run, commit, 3)
         shutil.move(old / "data", cluster.dir)
         seq = re.search(r"is whole: seq (\d+)", daemon(cluster, "check", "--full")).group(1)

@@ -10,9 +10,10 @@ from book import Book, Stream, check_stream
 from client import new_id, payment
 from cluster import wait_until
 from harness import case
-from releases import (DATA, EIGHTH, FIFTH, FIRST, FOURTH, NINTH, SECOND, SEVENTH, SIXTH, THIRD,
-                      TRY_AGAIN, answers_to, check_answers, check_odd_references, common_history,
-                      daemon, first_history, questions_about, release_build, send_all, take_over)
+from releases import (DATA, EIGHTH, FIFTH, FIRST, FOURTH, NINTH, SECOND, SEVENTH, SIXTH, TENTH,
+                      THIRD, TRY_AGAIN, answers_to, check_answers, check_odd_references,
+                      common_history, daemon, first_history, questions_about, release_build,
+                      send_all, take_over)
 
 SMALL_LOG = "snapshot_mb = 1  snapshot_trailing = 64"
 
@@ -134,10 +135,15 @@ async def the_ninth_release_is_upgraded_node_by_node_and_back(run):
     await upgraded_node_by_node(run, NINTH, 6)
 
 
+@case(120)
+async def the_tenth_release_is_upgraded_node_by_node_and_back(run):
+    await upgraded_node_by_node(run, TENTH, 6)
+
+
 @case(90)
 async def a_node_that_still_runs_an_earlier_release_is_backed_up(run):
     """The package is installed, and cron runs the new program, before the node is restarted."""
-    for commit in (NINTH, EIGHTH, SEVENTH, SIXTH, FIFTH, FOURTH, SECOND, THIRD):
+    for commit in (TENTH, NINTH, EIGHTH, SEVENTH, SIXTH, FIFTH, FOURTH, SECOND, THIRD):
         cluster = run.cluster(nodes=1)
         cluster.build = release_build(commit)
         cluster.format()

@@ -80,6 +80,11 @@ async def release_5e21c8a8(run):
     await check(run, "5e21c8a8")
 
 
+@case(120)
+async def release_c0f4f108(run):
+    await check(run, "c0f4f108")
+
+
 @case()
 async def only_additions_pass(_run):
     def paths(old, new):

@@ -3,7 +3,8 @@ from harness import case
 from journal_transfer import check_transferred, kill_in_transfer, leftovers
 from kill_procedures import episode, folder, leave_behind, pay, plain, stop
 from kill_sweep import DOWN, PEER, VICTIM
-from releases import EIGHTH, FIFTH, FOURTH, NINTH, SECOND, SEVENTH, SIXTH, THIRD, release_build
+from releases import (EIGHTH, FIFTH, FOURTH, NINTH, SECOND, SEVENTH, SIXTH, TENTH, THIRD,
+                      release_build)
 
 REAL_TIMEOUTS = True
 
@@ -79,6 +80,11 @@ async def with_the_eighth_release(run):
 @case(150)
 async def with_the_ninth_release(run):
     await journals_in_both_directions(run, NINTH)
+
+
+@case(150)
+async def with_the_tenth_release(run):
+    await journals_in_both_directions(run, TENTH)
 
 
 @case(150)

@@ -17,7 +17,7 @@ from .. import paths, sandbox, tools
 from . import plan
 from .machine import MUTANT_PRELOADS
 
-OLD_RELEASE = "5e21c8a8"  # 0.6.2
+OLD_RELEASE = "c0f4f108"  # 0.6.3
 WALK_S_MAX = 900
 
 
