@@ -73,7 +73,7 @@ spec:
         labelSelector: {matchLabels: {app.kubernetes.io/name: payledger}}
       containers:
       - name: payledgerd
-        image: registry.example/payledger:0.6.3
+        image: registry.example/payledger:0.7.0
         args: [start, --config, /etc/payledger/cluster.conf, --node, $(NODE)]
         env:
         - name: NODE
