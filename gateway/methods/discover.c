@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "gateway/methods/discover_schemas.h"
 #include "gateway/methods/method_table.h"
+#include "gateway/methods/params.h"
 #include "ledger/model/level.h"
 
 /* True if a call may change the ledger or the cluster. */
@@ -31,6 +32,7 @@ static void method_write(struct json_writer *writer, enum method_kind kind)
     const struct method row = method_row(kind);
     const struct method *method = &row;
     const char *rows = method_rows(method);
+    const struct command empty = {.kind = (enum command_kind)kind};
     json_object_open(writer);
     json_field_string(writer, "name", method->name);
     json_field_string(writer, "summary", method->summary);
@@ -46,7 +48,8 @@ static void method_write(struct json_writer *writer, enum method_kind kind)
         json_object_open(writer);
         json_field_string(writer, "name", spec->name);
         json_field_string(writer, "summary", spec->text);
-        json_field_boolean(writer, "required", spec->required);
+        json_field_boolean(writer, "required",
+                           spec->required || field_needed(&empty, spec) != NULL);
         json_key(writer, "schema");
         schema_field_write(writer, spec);
         json_object_close(writer);

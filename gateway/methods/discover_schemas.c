@@ -63,6 +63,9 @@ void schema_field_write(struct json_writer *writer, const struct field_spec *fie
                         field->schema != NULL ? field->schema : field_json[field->type].name);
     }
     json_field_string(writer, "description", field->text);
+    if (field->not_null) {
+        json_field_boolean(writer, "x-not-null", true);
+    }
     json_object_close(writer);
 }
 
@@ -293,6 +296,7 @@ static void command_event_add(struct members *members, const struct command_row 
         if (!row->fields[i].retry_free) {
             struct field_spec *member = members_add(members, &row->fields[i], 1);
             member->required = member->required || field_has_default(member);
+            member->not_null = false; /* a rule for requests */
         }
         if (row->fields[i].type == TYPE_METADATA) {
             (void)members_add(members, &(struct field_spec)FIELD_METADATA_ERASED, 1);

@@ -74,6 +74,13 @@ void fields_fail(struct fields *fields, uint32_t index, enum code code, const ch
     fail_at(fields, fields->specs[index].name, code, message);
 }
 
+void fields_null_reject(struct fields *fields, uint32_t index, const char *message)
+{
+    if ((fields->nulls >> index & 1) != 0) {
+        fields_fail(fields, index, CODE_FIELD_INVALID, message);
+    }
+}
+
 struct fields fields_read(const struct value *object, const struct field_spec *specs,
                           uint32_t count, struct parent parent, struct failure *failure)
 {
@@ -97,6 +104,11 @@ struct fields fields_read(const struct value *object, const struct field_spec *s
         }
         if (specs[index].required || value_kind(member) != VALUE_NULL) {
             fields.values[index] = member;
+        } else if (specs[index].not_null) {
+            fields_fail(&fields, index, CODE_FIELD_INVALID,
+                        "must not be null: give a value, or omit the field");
+        } else {
+            fields.nulls |= 1U << index;
         }
     }
     for (uint32_t i = 0; i < count; i++) {

@@ -34,16 +34,20 @@ struct fields {
     /* For metadata that only blanks and escapes make too long; NULL where no field has any. */
     char *metadata_room;                    /* METADATA_BYTES_MAX */
     const struct value *values[FIELDS_MAX]; /* by index in specs; NULL: absent */
+    uint32_t nulls;                         /* a bit for each optional field that was null */
 };
 
 /*
  * object NULL is an empty one. Refuses unknown and missing fields. null is the same as leaving an
- * optional field out; a required one is refused for it by whoever reads its value.
+ * optional field out, unless its row says not_null; a required one is refused for it by whoever
+ * reads its value.
  */
 struct fields fields_read(const struct value *object, const struct field_spec *specs,
                           uint32_t count, struct parent parent, struct failure *failure);
 
 bool fields_has(const struct fields *fields, uint32_t index);
+/* Fails with field_invalid if an optional field was null. */
+void fields_null_reject(struct fields *fields, uint32_t index, const char *message);
 /* The first failure stays; message NULL: the code's own text. */
 void fields_fail(struct fields *fields, uint32_t index, enum code code, const char *message);
 /* The path of a field in its parent; name "" gives the parent itself ("items[3]"). */

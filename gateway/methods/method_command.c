@@ -3,6 +3,7 @@
  */
 #include "base/check.h"
 #include "gateway/methods/method_table.h"
+#include "gateway/methods/params.h"
 #include "gateway/methods/request_about.h"
 
 /* ---- results -------------------------------------------------------------------------------- */
@@ -65,6 +66,21 @@ static const struct {
 
 /* ---- params --------------------------------------------------------------------------------- */
 
+static void omissions_check(struct fields *fields, const struct command *command)
+{
+    for (uint32_t i = 0; i < fields->count && fields->code == CODE_OK; i++) {
+        const char *needed = field_needed(command, &fields->specs[i]);
+        if (needed != NULL && !fields_has(fields, i)) {
+            fields_fail(fields, i, CODE_MISSING_FIELD, needed);
+        } else if (needed == NULL && fields->specs[i].number == FIELD_PER &&
+                   fields_has(fields, i)) {
+            assert(fields->specs[i - 1].number == FIELD_MAX);
+            fields_fail(fields, i - 1, CODE_MISSING_FIELD,
+                        "per needs max; for a mandate without a limit, omit both");
+        }
+    }
+}
+
 static enum code fields_parse(const struct value *params, int32_t item, bool oversized,
                               struct command *command, struct failure *failure,
                               char metadata[METADATA_BYTES_MAX])
@@ -78,6 +94,7 @@ static enum code fields_parse(const struct value *params, int32_t item, bool ove
     fields.metadata_room = metadata;
     fields.oversized = oversized;
     fields_fill(&fields, command_body(command));
+    omissions_check(&fields, command);
     return fields.code;
 }
 

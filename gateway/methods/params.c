@@ -3,6 +3,7 @@
 
 #include "gateway/methods/field_json.h"
 #include "gateway/methods/payment_conditions.h"
+#include "ledger/model/access.h"
 
 static void field_write(struct json_writer *writer, const struct field_spec *field,
                         const void *object, bool always)
@@ -61,6 +62,22 @@ bool field_has_default(const struct field_spec *field)
     return field->has == 0 && (field->type == TYPE_CHOICE || field->type == TYPE_OVERDRAFT);
 }
 
+const char *field_needed(const struct command *command, const struct field_spec *field)
+{
+    const bool is_rule = command->kind == COMMAND_RULE_CREATE;
+    if (field->number == FIELD_ROLE && command->kind == COMMAND_USER_CREATE) {
+        return "a role is required: read, pay, operate or admin";
+    }
+    if (field->number == FIELD_PER && (is_rule || command->rule_create.has_max)) {
+        return "a limit needs its period: day, month or total for the sum of payments, or payment "
+               "for each one alone";
+    }
+    if (field->number == FIELD_NEED && command->rule_create.approvers.count > 1) {
+        return "with several approvers, give the number of approvals that a payment needs";
+    }
+    return NULL;
+}
+
 void command_fields_write(struct json_writer *writer, const struct command *command, bool defaults)
 {
     const struct command_row *row = command_row(command->kind);
@@ -71,7 +88,8 @@ void command_fields_write(struct json_writer *writer, const struct command *comm
         if (field_in_legs(field)) {
             in_legs_write(writer, field, &command->payment);
         } else if ((short_form || !field->shorthand) && !(defaults && field->retry_free)) {
-            field_write(writer, field, &command->payment, defaults && field_has_default(field));
+            field_write(writer, field, &command->payment,
+                        defaults ? field_has_default(field) : field_needed(command, field) != NULL);
         }
     }
     if (command->kind == COMMAND_PAYMENT && command->payment.extends) {
@@ -95,6 +113,10 @@ void command_request_write(struct json_writer *writer, const struct command *com
         again.user_update.has_if_seq = false;
     } else if (again.kind == COMMAND_MANDATE_UPDATE || again.kind == COMMAND_RULE_UPDATE) {
         again.rule_update.has_if_seq = false;
+    } else if (again.kind == COMMAND_USER_CREATE && !again.user_create.has_role) {
+        again.user_create.role = ROLE_DEFAULT;
+    } else if (again.kind == COMMAND_RULE_CREATE && !again.rule_create.has_need) {
+        again.rule_create.need = 1;
     }
     json_object_open(writer);
     json_field_string(writer, "method", command_row(command->kind)->method);

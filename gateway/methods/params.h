@@ -23,4 +23,10 @@ void command_fields_write(struct json_writer *writer, const struct command *comm
 /* True if an omitted field still has a value, which events show: credit, or an overdraft of "0". */
 bool field_has_default(const struct field_spec *field);
 
+/*
+ * Some fields are optional in a record, but their default allows too much for a request to omit
+ * them. Returns the error message for such an omission, or NULL if this command may omit the field.
+ */
+const char *field_needed(const struct command *command, const struct field_spec *field);
+
 #endif

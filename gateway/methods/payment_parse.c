@@ -39,6 +39,12 @@ static void follower_check(struct fields *fields)
                                       PAYMENT_HOLD_SECONDS};
     static const uint32_t kinds[] = {PAYMENT_REFUND, PAYMENT_CAPTURE, PAYMENT_RELEASE,
                                      PAYMENT_RAISES, PAYMENT_LOWERS};
+    if (fields_has(fields, PAYMENT_REFUND) || fields_has(fields, PAYMENT_CAPTURE)) {
+        static const char all[] =
+            "must not be null: give a value, or omit amount and amounts to move all that is left";
+        fields_null_reject(fields, PAYMENT_AMOUNT, all);
+        fields_null_reject(fields, PAYMENT_AMOUNTS, all);
+    }
     uint32_t given = 0;
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
         given += fields_has(fields, kinds[i]) ? 1 : 0;
@@ -309,6 +315,11 @@ static enum code parse_with(const struct field_spec *specs, const struct value *
         payment->legs[0].up_to = payment->up_to;
         if (!payment->short_form) {
             legs_parse(&fields, payment);
+        }
+        if (payment->up_to) {
+            fields_null_reject(&fields, PAYMENT_TOTAL,
+                               "must not be null: give a value, or omit the field to let each leg "
+                               "take up to its amount");
         }
     }
     if (has_extras && fields.code == CODE_OK) {

@@ -76,6 +76,9 @@ struct field_spec {
     bool shorthand;  /* in JSON only: what it says stands in another field */
     bool retry_free; /* a retry may have another value: the first one stands */
     uint8_t level;   /* since which level of the ledger; 0: since the command's */
+    /* A request must not have null here. An omission moves more money, gives more rights or skips a
+     * change, and null is usually a value that went missing. */
+    bool not_null;
 
     /* Of TYPE_CHOICE and TYPE_CHOICES: its words, with NULL behind the last. New ones come at the
      * end. */
