@@ -27,12 +27,30 @@ static const char *method_rows(const struct method *method)
     return paged ? rows : NULL;
 }
 
+static void params_write(struct json_writer *writer, enum method_kind kind,
+                         const struct method *method, bool required)
+{
+    const struct command empty = {.kind = (enum command_kind)kind};
+    for (uint32_t i = 0; i < method->params_count; i++) {
+        const struct field_spec *spec = &method->params[i];
+        if (required != (spec->required || field_needed(&empty, spec) != NULL)) {
+            continue;
+        }
+        json_object_open(writer);
+        json_field_string(writer, "name", spec->name);
+        json_field_string(writer, "summary", spec->text);
+        json_field_boolean(writer, "required", required);
+        json_key(writer, "schema");
+        schema_field_write(writer, spec);
+        json_object_close(writer);
+    }
+}
+
 static void method_write(struct json_writer *writer, enum method_kind kind)
 {
     const struct method row = method_row(kind);
     const struct method *method = &row;
     const char *rows = method_rows(method);
-    const struct command empty = {.kind = (enum command_kind)kind};
     json_object_open(writer);
     json_field_string(writer, "name", method->name);
     json_field_string(writer, "summary", method->summary);
@@ -43,17 +61,8 @@ static void method_write(struct json_writer *writer, enum method_kind kind)
     }
     json_key(writer, "params");
     json_array_open(writer);
-    for (uint32_t i = 0; i < method->params_count; i++) {
-        const struct field_spec *spec = &method->params[i];
-        json_object_open(writer);
-        json_field_string(writer, "name", spec->name);
-        json_field_string(writer, "summary", spec->text);
-        json_field_boolean(writer, "required",
-                           spec->required || field_needed(&empty, spec) != NULL);
-        json_key(writer, "schema");
-        schema_field_write(writer, spec);
-        json_object_close(writer);
-    }
+    params_write(writer, kind, method, true); /* OpenRPC wants the required ones first */
+    params_write(writer, kind, method, false);
     json_array_close(writer);
     json_key(writer, "result");
     json_object_open(writer);

@@ -4,6 +4,7 @@
 #include "gateway/methods/field_json.h"
 #include "gateway/methods/payment_conditions.h"
 #include "ledger/model/access.h"
+#include "ledger/model/rule.h"
 
 static void field_write(struct json_writer *writer, const struct field_spec *field,
                         const void *object, bool always)
@@ -78,6 +79,17 @@ const char *field_needed(const struct command *command, const struct field_spec 
     return NULL;
 }
 
+/* Writes what it means that a record has omitted a field which requests need. */
+static void needed_default_write(struct json_writer *writer, const struct field_spec *field)
+{
+    if (field->number == FIELD_NEED) {
+        json_field_unsigned(writer, field->name, 1);
+        return;
+    }
+    const unsigned choice = field->number == FIELD_ROLE ? ROLE_DEFAULT : PERIOD_PAYMENT;
+    json_field_string(writer, field->name, field->choices[choice]);
+}
+
 void command_fields_write(struct json_writer *writer, const struct command *command, bool defaults)
 {
     const struct command_row *row = command_row(command->kind);
@@ -87,9 +99,11 @@ void command_fields_write(struct json_writer *writer, const struct command *comm
         const struct field_spec *field = &row->fields[i];
         if (field_in_legs(field)) {
             in_legs_write(writer, field, &command->payment);
+        } else if (!defaults && field_needed(command, field) != NULL &&
+                   !field_given(field, &command->payment)) {
+            needed_default_write(writer, field);
         } else if ((short_form || !field->shorthand) && !(defaults && field->retry_free)) {
-            field_write(writer, field, &command->payment,
-                        defaults ? field_has_default(field) : field_needed(command, field) != NULL);
+            field_write(writer, field, &command->payment, defaults && field_has_default(field));
         }
     }
     if (command->kind == COMMAND_PAYMENT && command->payment.extends) {
@@ -113,10 +127,6 @@ void command_request_write(struct json_writer *writer, const struct command *com
         again.user_update.has_if_seq = false;
     } else if (again.kind == COMMAND_MANDATE_UPDATE || again.kind == COMMAND_RULE_UPDATE) {
         again.rule_update.has_if_seq = false;
-    } else if (again.kind == COMMAND_USER_CREATE && !again.user_create.has_role) {
-        again.user_create.role = ROLE_DEFAULT;
-    } else if (again.kind == COMMAND_RULE_CREATE && !again.rule_create.has_need) {
-        again.rule_create.need = 1;
     }
     json_object_open(writer);
     json_field_string(writer, "method", command_row(command->kind)->method);

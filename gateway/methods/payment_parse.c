@@ -304,6 +304,7 @@ static enum code parse_with(const struct field_spec *specs, const struct value *
     payment->kind = KIND_PLAIN;
     payment->step = STEP_NONE;
     fields_fill(&fields, payment);
+    fields.count = row->fields_count;
     if (fields.code != CODE_OK) {
         return fields.code; /* not all of the payment was filled in */
     }

@@ -7,7 +7,7 @@ TYPES = {"string": str, "object": dict, "array": list, "boolean": bool, "integer
 # What our schemas are made of: another word is a slip, which JSON Schema would ignore in silence.
 WORDS = {"$ref", "type", "enum", "pattern", "format", "description", "minimum", "maximum",
          "minLength", "maxLength", "minItems", "maxItems", "items", "properties", "required",
-         "additionalProperties", "oneOf", "x-amount"}
+         "additionalProperties", "oneOf", "x-amount", "x-not-null"}
 FORMATS = {None: r"(?s).*", "uuid": r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}",
            "date-time": r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z"}
 REFERENCE = "#/components/schemas/"

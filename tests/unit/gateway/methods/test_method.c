@@ -75,7 +75,7 @@ static void null_is_not_given(void **state)
     assert_int_equal(call.read_mode, READ_STALE);
     expect_call("payment.create",
                 BASE ",\"debit\":\"a\",\"credit\":\"b\",\"amount\":\"1\",\"currency\":null,"
-                     "\"legs\":null,\"valid_until\":null,\"effective_at\":null,\"reference\":null,"
+                     "\"legs\":null,\"total\":null,\"effective_at\":null,\"reference\":null,"
                      "\"metadata\":null",
                 CALL_EXECUTE);
     expect_call("payment.create",
