@@ -129,8 +129,9 @@ struct ledger {
     struct budgets own_budgets;
     struct list in_flight; /* pending entries, oldest first */
     uint32_t in_flight_count;
-    struct list spare;     /* pending entries for the next use */
-    struct buffer scratch; /* commands before it is known that they fit the entry */
+    struct list spare;      /* pending entries for the next use */
+    struct buffer scratch;  /* commands before it is known that they fit the entry */
+    struct buffer restated; /* a retry without the defaults that its record omits */
     uint32_t group_offsets[BATCH_ITEMS_MAX]; /* of the item heads of a group, in scratch */
 };
 

@@ -25,6 +25,7 @@ void ledger_init(struct ledger *ledger, const struct ledger_options *options)
     ledger->data = options->data;
     ledger->cancelled = options->cancelled;
     buffer_init(&ledger->scratch, SCRATCH_BYTES_MAX);
+    buffer_init(&ledger->restated, SCRATCH_BYTES_MAX);
     list_init(&ledger->waiting);
     list_init(&ledger->in_flight);
     list_init(&ledger->spare);
@@ -135,6 +136,7 @@ void ledger_deinit(struct ledger *ledger)
     overlay_deinit(&ledger->trial);
     store_view_deinit(&ledger->store_view);
     buffer_deinit(&ledger->scratch);
+    buffer_deinit(&ledger->restated);
 }
 
 void ledger_close(struct ledger *ledger)

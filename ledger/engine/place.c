@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "ledger/model/level.h"
+#include "ledger/rules/compare.h"
 
 static_assert(ENTRY_COMMANDS_MAX >= BATCH_ITEMS_MAX, "an atomic batch fits an empty entry");
 
@@ -125,6 +126,23 @@ static enum place append_new(struct ledger *ledger, struct pending *pending,
     return PLACE_DONE;
 }
 
+/*
+ * A stated default replays a record that has omitted it. The leader rewrites the request before it
+ * decides, and logs its check in that form, so that nodes of every release reach the same verdict.
+ */
+static void retry_restate(struct ledger *ledger, struct command *command, struct text *asked)
+{
+    if (!compare_defaults_omit(&ledger->overlay.view, command)) {
+        return;
+    }
+    buffer_clear(&ledger->restated);
+    command_write(&ledger->restated, command);
+    *asked = text_in(&ledger->restated);
+    if (ledger->restated.failed) {
+        view_fail(&ledger->overlay.view, STATUS_NO_MEMORY);
+    }
+}
+
 /* The next command of the request; request->rest moves only if it found its place. */
 static enum place place_command(struct ledger *ledger, struct pending *pending,
                                 const struct execution *execution, struct ledger_request *request)
@@ -144,6 +162,9 @@ static enum place place_command(struct ledger *ledger, struct pending *pending,
     struct text asked;
     const enum status status = command_read(&rest, &command, &asked);
     assert(status == STATUS_OK); /* ledger_submit has read it before */
+    if (command.kind != COMMAND_PAYMENT && !request->checked) {
+        retry_restate(ledger, &command, &asked);
+    }
     classify(&ledger->overlay.view, execution->time_ns, &command, item);
     classify_sender(&ledger->overlay.view, execution->time_ns, &command, item);
     if (ledger->overlay.view.error != STATUS_OK) {

@@ -142,6 +142,41 @@ void compare_unpin(const struct payment *request, struct payment *seen)
     }
 }
 
+static bool states_default(const struct command *command, const struct field_spec *field)
+{
+    const struct rule_create *rule = &command->rule_create;
+    if (field->required || !field_given(field, &command->payment)) {
+        return false;
+    }
+    if (command->kind == COMMAND_USER_CREATE) {
+        return field->number == FIELD_ROLE && command->user_create.role == ROLE_DEFAULT;
+    }
+    return (field->number == FIELD_CREDIT && text_equal(rule->credit, TEXT("*"))) ||
+           (field->number == FIELD_NEED && rule->need == 1) ||
+           (field->number == FIELD_WITHIN_SECONDS &&
+            rule->within_seconds == APPROVAL_SECONDS_DEFAULT);
+}
+
+bool compare_defaults_omit(struct view *view, struct command *request)
+{
+    const struct command_row *row = command_row(request->kind);
+    struct seen seen;
+    if ((request->kind != COMMAND_USER_CREATE && request->kind != COMMAND_MANDATE_CREATE &&
+         request->kind != COMMAND_RULE_CREATE) ||
+        !row->seen(view, request, &seen)) {
+        return false;
+    }
+    bool changed = false;
+    for (const struct field_spec *field = row->fields; field < row->fields + row->fields_count;
+         field++) {
+        if (states_default(request, field) && !field_given(field, &seen.command.payment)) {
+            field_give(field, command_body(request), false);
+            changed = true;
+        }
+    }
+    return changed;
+}
+
 struct difference compare_command(struct view *view, const struct command *request,
                                   const struct command *seen)
 {

@@ -30,6 +30,12 @@ struct difference {
 struct difference compare_command(struct view *view, const struct command *request,
                                   const struct command *seen);
 
+/*
+ * Omits from a request to create a user, mandate or rule each default that it states and that the
+ * existing record has omitted. Returns whether the request has changed.
+ */
+bool compare_defaults_omit(struct view *view, struct command *request);
+
 static inline bool payment_is_recovered(const struct payment *payment)
 {
     return payment->has_valid_until && pinned_flags(payment->valid_until_ns) != 0;

@@ -365,7 +365,9 @@ static void key_give(struct model_users *users, int user, int key, int64_t until
 /* Which field of a user's making is another one now. */
 static enum field create_differs(const struct model_change *a, const struct model_change *b)
 {
-    return a->has_role != b->has_role || (a->has_role && a->role != b->role) ? FIELD_ROLE
+    const bool same_role =
+        a->has_role ? a->role == (b->has_role ? b->role : ROLE_PAY) : !b->has_role;
+    return !same_role ? FIELD_ROLE
            : a->has_accounts != b->has_accounts || (a->has_accounts && a->accounts != b->accounts)
                ? FIELD_ACCOUNTS
            : a->has_key != b->has_key || (a->has_key && a->key != b->key) ? FIELD_FINGERPRINT
