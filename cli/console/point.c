@@ -223,12 +223,11 @@ static enum client_exit seq_check(struct console *console, const struct args_opt
     const bool erases = strcmp(console->verb->name, "erase") == 0;
     const bool date = resembles_date(given->value) || (erases && resembles_year(given->value));
     const bool rejected = erases || (date && !exists);
-    if (end != CLIENT_DONE || (exists && !date)) {
+    if (end != CLIENT_DONE || (!date && (exists || !erases))) {
         return end;
     }
     char hint[UNIX_HINT_BYTES];
     const bool is_unix = !exists && time_unix_hint(seq, hint)[0] != '\0';
-    console->point_warned = console->point_warned || !exists;
     (void)console_fail(console,
                        "%s%s %s is read as a seq%s (the last is %lld). Write a date like "
                        "2026-12-31%s",

@@ -135,6 +135,7 @@ static void cursor_read(struct fields *fields, uint32_t index, struct query *que
     if (!query->has_after) {
         fields_fail(fields, index, CODE_CURSOR_INVALID, NULL);
     }
+    query->cursor_seq = query->after.seq;
 }
 
 /* Who waits, waits for what is yet to come. */
@@ -147,18 +148,6 @@ static void wait_read(struct fields *fields, struct call *call)
     }
     call->query.live = call->rpc.waits;
     call->query.until_seq = SEQ_MAX;
-}
-
-/* What this node does not have yet is waited for. */
-static void seq_wait(struct call *call)
-{
-    struct query *query = &call->query;
-    if (query->has_after) {
-        query->cursor_seq = query->after.seq;
-    } else if (query->from.kind == POINT_SEQ && call->read_mode != READ_STALE && !query->final &&
-               call->min_seq < query->from.seq) {
-        call->min_seq = query->from.seq;
-    }
 }
 
 static enum code list_parse(const struct value *params, struct call *call, bool *immediate,
@@ -189,7 +178,6 @@ static enum code list_parse(const struct value *params, struct call *call, bool 
     cursor_read(&fields, LIST_CURSOR, query);
     fields_read_mode(&fields, LIST_MIN_SEQ, call);
     fields_final(&fields, call);
-    seq_wait(call);
     return fields.code;
 }
 
@@ -241,7 +229,6 @@ static enum code subscribe_parse(const struct value *params, struct call *call, 
     call->query.oldest_first = true;
     call->query.live = true;
     call->query.begin_only = true;
-    seq_wait(call);
     return fields.code;
 }
 

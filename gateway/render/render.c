@@ -286,16 +286,6 @@ static void odd_reference_reply(const struct rpc_request *request, struct buffer
 struct told render_told(const struct call *call, struct buffer *out)
 {
     assert(call->rpc.has_method);
-    char hint[UNIX_HINT_BYTES];
-    /* The event methods wait for the seq in `from`, and would never reach a Unix time. */
-    if (call->code == CODE_READ_TIMEOUT && time_unix_hint(call->query.from.seq, hint)[0] != '\0') {
-        char text[FAILURE_MESSAGE_BYTES_MAX];
-        (void)snprintf(text, sizeof(text), "the ledger has not reached the seq in `from`%s", hint);
-        const struct error_shown error = {
-            .code = call->code, .message = text_of(text), .trace = text_of(call->rpc.trace)};
-        error_reply(&call->rpc, &error, out);
-        return (struct told){.code = call->code};
-    }
     if (call->code == CODE_NOT_SUPPORTED_YET && call->rpc.odd_reference != 0) {
         odd_reference_reply(&call->rpc, out);
         return (struct told){.code = CODE_FIELD_INVALID};

@@ -24,9 +24,10 @@ struct text unreached_message(const struct query *query, enum unreached unreache
         return TEXT("the period is still open, so the result can still change");
     }
     (void)snprintf(text, FAILURE_MESSAGE_BYTES_MAX,
-                   "`%s` is a %s that the ledger has not reached, so the result can still change%s",
+                   "`%s` is a %s that the ledger has not reached%s",
                    unreached_param(query, unreached), point->kind == POINT_SEQ ? "seq" : "time",
-                   time_unix_hint(point->seq, hint));
+                   point->kind == POINT_SEQ ? time_unix_hint(point->seq, hint)
+                                            : ", so the result can still change");
     return text_of(text);
 }
 

@@ -55,6 +55,14 @@ bool query_is_timeless(const struct query *query)
            MUTANT("read-past-unlogged");
 }
 
+uint64_t query_named_seq(const struct query *query)
+{
+    const uint64_t from = query->from.kind == POINT_SEQ && !query->has_after ? query->from.seq : 0;
+    const uint64_t to = query->asked_to.kind == POINT_SEQ ? query->asked_to.seq : 0;
+    const uint64_t point = from > to ? from : to;
+    return point > query->cursor_seq ? point : query->cursor_seq;
+}
+
 bool query_is_scan(const struct query *query)
 {
     assert(query != NULL);

@@ -67,7 +67,7 @@ struct query {
     struct point from;
     struct point to;       /* the same: up to there. ACCOUNT_GET, ACCOUNT_LIST: as it was then */
     struct point asked_to; /* `to` as the client gave it; a cursor may have replaced `to` since */
-    bool final;            /* a point that is not reached gets CODE_POINT_NOT_REACHED */
+    bool final;            /* an unreached time gets CODE_POINT_NOT_REACHED, as a seq does */
     /* ACCOUNT_GET, ACCOUNT_LIST, SUM, STATEMENT: by effective time, as known at `to`. Both times
      * start a slot (ledger/dates/dates.h). */
     bool effective;
@@ -111,6 +111,9 @@ static inline bool query_is_past(const struct query *query)
 {
     return query->to.kind != POINT_NOW || query->effective;
 }
+
+/* The highest seq that the client has named, in a cursor or as a point, or 0. */
+uint64_t query_named_seq(const struct query *query);
 
 bool query_is_scan(const struct query *query);
 /* True if the result follows from the commands alone, whatever the ledger time is. */

@@ -39,15 +39,19 @@ enum status run_points_check(struct run *run)
     if (needs_close) {
         status = dates_period(run->txn, &period);
     }
+    /* A time arrives by itself. A seq that does not exist is a mistake, such as a Unix time. */
+    const bool to_fails = !to_reached && query->asked_to.kind == POINT_SEQ;
+    const bool from_reached = query->has_after || point_reached(run, &query->from);
+    const bool from_fails = !from_reached && query->from.kind == POINT_SEQ;
     if (needs_close && (period.closed_before_ns < query->effective_before_ns ||
                         (query->to.kind == POINT_SEQ && query->to.seq < period.changed_seq))) {
         run->head.unreached = UNREACHED_CLOSE;
-    } else if (!query->has_after && !point_reached(run, &query->from)) {
+    } else if (from_fails || (!from_reached && !to_fails)) {
         run->head.unreached = UNREACHED_FROM;
     } else if (!to_reached) {
         run->head.unreached = UNREACHED_TO;
     }
-    if (query->final && run->head.unreached != UNREACHED_NONE) {
+    if ((query->final || from_fails || to_fails) && run->head.unreached != UNREACHED_NONE) {
         run->head.code = CODE_POINT_NOT_REACHED;
         run->head.time_ns = query->now_ns > run->head.time_ns ? query->now_ns : run->head.time_ns;
     }

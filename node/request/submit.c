@@ -158,10 +158,9 @@ static bool simulation_fits(const struct node *node, const struct call *call)
            atomic_load(&node->admission.bytes) + call->request.size <= NODE_REQUEST_BYTES_MAX / 2;
 }
 
-/* Only a read barrier can tell a node that lags from a cursor whose history was discarded. */
-static void cursor_reach(struct node *node, struct call *call)
+/* Only a read barrier can tell a node that lags from a seq that the ledger does not have. */
+static void seq_reach(struct node *node, struct call *call, uint64_t seq)
 {
-    const uint64_t seq = call->query.cursor_seq;
     if (seq > ledger_thread_position(node->ledger_thread).seq) {
         call->read_mode = READ_LINEARIZABLE;
     } else if (seq > call->min_seq) {
@@ -191,8 +190,9 @@ enum status node_submit(void *data, struct call *call)
     if (atomic_load(&admission->closed)) {
         return STATUS_CLOSED;
     }
-    if (call->kind != CALL_EXECUTE && call->query.cursor_seq > 0) {
-        cursor_reach(node, call);
+    const uint64_t named_seq = call->kind != CALL_EXECUTE ? query_named_seq(&call->query) : 0;
+    if (named_seq > 0) {
+        seq_reach(node, call, named_seq);
     }
     const enum read_mode places = call->kind == CALL_EXECUTE ? READ_STALE : places_of(node, call);
     const uint32_t cost = call_cost(call);

@@ -223,7 +223,7 @@ static void a_cursor_belongs_to_one_history(void **state)
     EXPECT_PAGE(&query, 1);
     query = all_events();
     query.from = (struct point){.kind = POINT_SEQ, .seq = 15};
-    assert_int_equal(refusal(&query), CODE_READ_TIMEOUT);
+    assert_int_equal(refusal(&query), CODE_POINT_NOT_REACHED);
 }
 
 /* What takes an event is told with it: one look is enough for many who follow. */
