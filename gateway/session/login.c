@@ -40,7 +40,7 @@ enum code login_refusal(struct session *session)
     struct session_login *login = &session->login;
     const struct access access = access_of(session);
     if (!login->given) {
-        const bool far = session->elsewhere && !session->worker->options->insecure_open;
+        const bool far = session->remote && !session->worker->options->insecure_open;
         login->refusal = access.closed || far ? CODE_LOGIN_REQUIRED : CODE_OK;
         return login->refusal;
     }

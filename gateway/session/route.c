@@ -200,20 +200,13 @@ static void render_tallies(const struct gateway_worker *worker, struct buffer *o
     tally_render(tallies, worker->team_count, out);
 }
 
-/* From another machine, or through a proxy on this one that says so (RFC 7239). */
-static bool is_from_afar(const struct session *session, const struct http_message *request)
-{
-    return session->elsewhere || request->forwarded.data != NULL ||
-           request->forwarded_for.data != NULL;
-}
-
-static enum route_action route_metrics(struct session *session, const struct http_message *request)
+static enum route_action route_metrics(struct session *session)
 {
     const struct gateway_options *options = session->worker->options;
-    if (is_from_afar(session, request) && login_refusal(session) != CODE_OK) {
+    if (session->remote && login_refusal(session) != CODE_OK) {
         return refuse_login(session);
     }
-    if (is_from_afar(session, request) && login_viewer(session) != NULL) {
+    if (session->remote && login_viewer(session) != NULL) {
         return answer(session, 403, "metrics require a user who can read all accounts\n");
     }
     struct buffer text;
@@ -306,7 +299,7 @@ bool route_wants_login(const struct session *session, const struct http_message 
 {
     return text_equal(request->path, TEXT("/v1")) ||
            text_equal(request->path, TEXT("/v1/events")) ||
-           (is_from_afar(session, request) && text_equal(request->path, TEXT("/metrics")));
+           (session->remote && text_equal(request->path, TEXT("/metrics")));
 }
 
 enum route_action route(struct session *session, const struct http_message *request)
@@ -347,7 +340,7 @@ enum route_action route(struct session *session, const struct http_message *requ
         return answer(session, 404, "there is no WebSocket here: connect to /v1\n");
     }
     if (text_equal(path, TEXT("/metrics"))) {
-        return look ? route_metrics(session, request) : not_allowed(session, "GET, HEAD");
+        return look ? route_metrics(session) : not_allowed(session, "GET, HEAD");
     }
     if (text_equal(path, TEXT("/livez"))) {
         return look ? answer(session, 200, "ok\n") : not_allowed(session, "GET, HEAD");

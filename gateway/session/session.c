@@ -215,6 +215,8 @@ static void session_serve(struct session *session, const struct http_message *re
 static void session_request(struct session *session, const struct http_message *request)
 {
     metric_add(session_metrics(session), METRIC_HTTP_REQUESTS, 1);
+    session->remote = session->elsewhere || request->forwarded.data != NULL ||
+                      request->forwarded_for.data != NULL;
     if (!route_wants_login(session, request) || login_take(session, request->authorization)) {
         session_serve(session, request);
     } else if (session->refused && !route_watches(request)) {
@@ -549,7 +551,7 @@ enum status session_accept(struct gateway_worker *worker, int fd)
     worker->sessions_count++;
     worker->refused_count += new->refused ? 1 : 0;
     party_enter(new, fd);
-    new->elsewhere = login_from_elsewhere(fd);
+    new->remote = new->elsewhere = login_from_elsewhere(fd);
     const struct stream_options options = {
         .loop = &worker->loop,
         .tls = worker->tls,

@@ -62,7 +62,8 @@ struct session {
     struct stream *stream;
     enum session_state state;
     struct session_login login;
-    bool elsewhere;    /* the client is on another machine */
+    bool elsewhere;    /* the connection comes from another machine */
+    bool remote;       /* so does the current request, or a proxy has forwarded it (RFC 7239) */
     bool unauthorized; /* HTTP: the request was refused for want of a good key */
     struct http *http;
     struct websocket *websocket;
