@@ -213,9 +213,12 @@ enum client_exit console_end(struct console *console, enum call_end end, const s
             error_print_json(console, -32015, text_of(reason), TEXT("unknown"), NULL);
         } else {
             (void)fprintf(console->errors,
-                          "unknown: the request was sent, but no node reported its outcome. Send "
-                          "it again with the same id to find out.\n"
+                          "unknown: the request was sent, but no node reported its outcome. %s\n"
                           "%s\n",
+                          caller_unguarded(console->caller)
+                              ? "Read the current state before you repeat this update, because a "
+                                "repeat could undo a later change."
+                              : "Send it again with the same id to find out.",
                           reason);
         }
         return CLIENT_UNKNOWN;

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "cli/rpc/call_repeat.h"
 #include "cli/rpc/call_tried.h"
 
 #include <stdarg.h>
@@ -36,7 +37,8 @@ struct caller {
     bool many;         /* it is an array */
     bool waiting;
     bool answered;
-    bool doubtful; /* an attempt at this call may have been executed */
+    bool doubtful;  /* an attempt at this call may have been executed */
+    bool unguarded; /* so it was not repeated, because it is an update without if_seq */
     struct reply reply;
     struct tried tried[CLIENT_NODES_MAX]; /* in this call */
     uint64_t begin_ms;
@@ -372,17 +374,6 @@ static enum attempt caller_attempt_keyless(struct caller *caller, const char *me
                                                                        : ATTEMPT_NOT_SENT;
 }
 
-/* Reads change nothing: a read without an answer was simply not done. */
-static bool method_reads(const char *method)
-{
-    const char *dot = strrchr(method, '.');
-    return dot != NULL &&
-           (strcmp(dot, ".get") == 0 || strcmp(dot, ".list") == 0 ||
-            strncmp(method, "ledger.", 7) == 0 || strncmp(method, "rpc.", 4) == 0 ||
-            strcmp(method, "cluster.status") == 0 || strcmp(method, "cluster.clock") == 0 ||
-            strcmp(method, "cluster.clients") == 0);
-}
-
 /* A pause before the next attempt, as long as the answer says; none for a node not tried yet. */
 static void caller_pause(struct caller *caller, enum attempt attempt, uint64_t deadline_ms)
 {
@@ -404,6 +395,7 @@ static void caller_begin(struct caller *caller)
     caller->failures = 0;
     caller->answered = false;
     caller->doubtful = false;
+    caller->unguarded = false;
     caller->login_code[0] = '\0';
     buffer_clear(&caller->answer);
     memset(caller->tried, 0, sizeof(caller->tried));
@@ -459,8 +451,11 @@ static enum call_end caller_settle(struct caller *caller, bool many, const char 
             *reply = caller->reply;
             return reply->result != NULL ? CALL_DONE : CALL_REFUSED;
         }
-        caller->doubtful =
-            caller->doubtful || (attempt == ATTEMPT_UNKNOWN && !method_reads(method));
+        caller->doubtful = caller->doubtful || (attempt == ATTEMPT_UNKNOWN && !call_reads(method));
+        caller->unguarded = caller->doubtful && call_is_unguarded(method, params);
+        if (caller->unguarded) {
+            break;
+        }
         if (!caller->doubtful && tried_all_refused(&caller->options, caller->tried) &&
             now_ms() - caller->begin_ms >= caller->options.refused_ms) {
             break;
@@ -505,6 +500,11 @@ bool caller_keyless(const struct caller *caller)
 bool caller_doubtful(const struct caller *caller)
 {
     return caller->doubtful;
+}
+
+bool caller_unguarded(const struct caller *caller)
+{
+    return caller->unguarded;
 }
 
 struct text caller_put_off(const struct caller *caller)

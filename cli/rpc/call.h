@@ -1,6 +1,6 @@
 /*
  * Requests to the cluster, one at a time: finds a node that answers, sends, waits, and sends the
- * same request again where that is safe: every method is idempotent, payments by their ids.
+ * same request again where that is safe (cli/rpc/call_repeat.h).
  */
 #ifndef CLIENT_CALL_H
 #define CLIENT_CALL_H
@@ -67,6 +67,9 @@ bool caller_keyless(const struct caller *caller);
 /* Whether an attempt before the answered one may have been executed: what is said to be replayed
  * may then be this very call's. */
 bool caller_doubtful(const struct caller *caller);
+
+/* Of CALL_UNKNOWN: the request was not repeated, because it is an update without `if_seq`. */
+bool caller_unguarded(const struct caller *caller);
 
 /* Of CALL_UNREACHABLE: the code with which a node last put it off; empty where none answered. */
 struct text caller_put_off(const struct caller *caller);
