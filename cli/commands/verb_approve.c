@@ -88,7 +88,7 @@ enum client_exit replay_end(struct console *console, const struct value *result)
     }
     (void)fprintf(console->errors, "%s: the hold is already %.*s, so nothing is reserved%s\n",
                   fails ? "refused" : "warning", (int)status.size, status.data,
-                  fails ? " (hold_ended)" : "; use reserve or reserve-more, which fail then");
+                  fails ? " (hold_ended)" : "");
     return fails ? CLIENT_REFUSED : CLIENT_DONE;
 }
 

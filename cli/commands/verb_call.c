@@ -1,7 +1,6 @@
 /* call: passes requests through, one from the command line or those of a file. */
 #include "base/check.h"
 #include "base/text/amount.h"
-#include "cli/batch/batch_file.h"
 #include "cli/commands/verbs.h"
 #include "ledger/model/extras.h"
 
@@ -42,20 +41,6 @@ static enum client_exit items_end(struct console *console, const struct value *r
     return open > 0 ? CLIENT_UNKNOWN : CLIENT_REFUSED;
 }
 
-static void nulls_warn(struct console *console, const char *method, const struct value *params)
-{
-    const char *danger = strcmp(method, "payment.create") == 0 ? batch_null_danger(params) : NULL;
-    const struct value *items =
-        strcmp(method, "payment.batch") == 0 ? member(params, "items") : NULL;
-    for (const struct value *item = value_first(items); item != NULL && danger == NULL;
-         item = value_next(item)) {
-        danger = batch_null_danger(item);
-    }
-    if (danger != NULL) {
-        (void)fprintf(console->errors, "warning: %s\n", danger);
-    }
-}
-
 static enum client_exit call_one(struct console *console)
 {
     const char *method = console->args.words[0];
@@ -71,14 +56,6 @@ static enum client_exit call_one(struct console *console)
     if (!valid) {
         return console_usage(console, "JSON %.80s: must be a valid object", params);
     }
-    struct message_reader *reader = NULL;
-    struct failure failure = {0};
-    const struct value *root = NULL;
-    if (message_reader_open(&reader, MESSAGE_BYTES_MAX) == STATUS_OK &&
-        message_parse(reader, text_of(params), &root, &failure) == CODE_OK) {
-        nulls_warn(console, method, root);
-    }
-    message_reader_close(reader);
     buffer_clear(&console->params);
     write_bytes(&console->params, params, strlen(params));
     struct reply reply;
@@ -116,7 +93,6 @@ static bool line_read(struct console *console, struct requests *requests, struct
     }
     memcpy(method, name.data, name.size);
     method[name.size] = '\0';
-    nulls_warn(console, method, params);
     int64_t until_ns = 0;
     const bool is_marked =
         time_parse(member_text(params, "valid_until"), &until_ns) && pinned_flags(until_ns) != 0;

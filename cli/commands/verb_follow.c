@@ -161,18 +161,6 @@ static enum client_exit follow_read(struct console *console, struct follow *foll
     if (strcmp(kind_of(console), "raise") == 0 && follow->hold_seconds == 0 && !follow->has_money) {
         return console_usage(console, "give an AMOUNT to add, --for to extend the hold, or both");
     }
-    if (args_has(args, "--keep") && !follow->has_money) {
-        return console_usage(console, "--keep needs the AMOUNT to capture");
-    }
-    const char *verb = console->verb->name;
-    if (args_has(args, "--force") && !follow->has_money && strcmp(verb, "capture") == 0) {
-        return console_usage(console, "--force needs the AMOUNT to capture");
-    }
-    if (!follow->has_money && (strcmp(verb, "refund") == 0 || strcmp(verb, "capture") == 0)) {
-        (void)fprintf(console->errors,
-                      "warning: %s without an amount %ss everything; use %s-amount or %s-all\n",
-                      verb, verb, verb, verb);
-    }
     const enum client_exit end =
         follow->has_money ? console_money(console, 1, &follow->money) : CLIENT_DONE;
     return end == CLIENT_DONE ? original_look(console, follow) : end;

@@ -218,9 +218,10 @@ struct limit {
     u128 max;
 };
 
-static enum client_exit limit_read(struct console *console, struct limit *limit)
+static enum client_exit limit_read(struct console *console, bool is_mandate, struct limit *limit)
 {
     const char *max = args_value(&console->args, "--max", 0);
+    const bool has_per = args_has(&console->args, "--per");
     struct text number;
     uint8_t scale = 0;
     *limit = (struct limit){.currency = TEXT("")};
@@ -228,8 +229,15 @@ static enum client_exit limit_read(struct console *console, struct limit *limit)
         return console_usage(console, "--debit is required: the accounts to pay from");
     }
     if (max == NULL) {
-        return args_has(&console->args, "--per") ? console_usage(console, "--per requires --max")
-                                                 : CLIENT_DONE;
+        return console_usage(console, "--max is required: the limit, such as \"500.00 EUR\"%s",
+                             is_mandate ? ", or unlimited" : "");
+    }
+    if (is_mandate && strcmp(max, "unlimited") == 0) {
+        return has_per ? console_usage(console, "--per needs an amount in --max") : CLIENT_DONE;
+    }
+    if (!has_per) {
+        return console_usage(console, "--per is required: day, month or total to limit the sum of "
+                                      "payments, or payment to limit each one alone");
     }
     if (!money_split(text_of(max), &number, &limit->currency)) {
         return console_usage(console, "--max '%.80s': must be like \"50.00 EUR\"", max);
@@ -304,16 +312,17 @@ enum client_exit rule_create_run(struct console *console)
     uint64_t seconds = 0;
     struct limit limit;
     struct reply reply;
-    if (!args_has(&console->args, "--max")) {
-        return console_usage(console, "--max is required: the limit, such as \"500.00 EUR\"");
-    }
     if (args_number(&console->args, "--need", 0, 1, APPROVERS_MAX, &need, error) != STATUS_OK) {
         return console_usage(console, "%s", error);
+    }
+    if (need == 0 && approvers != NULL && strchr(approvers, ',') != NULL) {
+        return console_usage(console, "--need is required with several approvers: the number of "
+                                      "approvals that a payment needs");
     }
     if (within != NULL && !span_parse(within, &seconds)) {
         return console_usage(console, "--within %.80s: must be like 7d, 36h, 90m or 30s", within);
     }
-    enum client_exit end = limit_read(console, &limit);
+    enum client_exit end = limit_read(console, false, &limit);
     end = end == CLIENT_DONE && approvers != NULL ? rule_users_check(console, approvers) : end;
     if (end != CLIENT_DONE) {
         return end;
@@ -337,13 +346,6 @@ enum client_exit rule_create_run(struct console *console)
     if (!console_json(console, &reply)) {
         done_print(console, reply.result);
         rule_print(console, reply.result, console->out);
-    }
-    if (!args_has(&console->args, "--per")) {
-        (void)fputs("warning: without --per, this rule limits no sum of payments\n",
-                    console->errors);
-    }
-    if (need == 0 && approvers != NULL && strchr(approvers, ',') != NULL) {
-        (void)fputs("warning: without --need, one approval is enough\n", console->errors);
     }
     rule_accounts_note(console, limit.currency);
     return CLIENT_DONE;
@@ -403,7 +405,7 @@ static enum client_exit giving_read(struct console *console, struct giving *givi
     if (giving->id == NULL) {
         id_draw(giving, giving->holder);
     }
-    return limit_read(console, &giving->limit);
+    return limit_read(console, true, &giving->limit);
 }
 
 static enum client_exit mandate_send(struct console *console, struct giving *giving)
@@ -534,11 +536,6 @@ enum client_exit mandate_create_run(struct console *console)
                           giving.key.text);
         }
         return end;
-    }
-    if (!args_has(&console->args, "--per")) {
-        (void)fprintf(console->errors,
-                      "warning: without %s, this mandate limits no sum of payments\n",
-                      args_has(&console->args, "--max") ? "--per" : "--max");
     }
     if (others > 0) {
         (void)fprintf(console->errors,

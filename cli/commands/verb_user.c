@@ -121,6 +121,9 @@ enum client_exit user_create_run(struct console *console)
     const char *accounts = args_value(&console->args, "--accounts", 0);
     char error[ARGS_ERROR_BYTES];
     uint64_t rate = 0;
+    if (role == NULL) {
+        return console_usage(console, "--role is required: read, pay, operate or admin");
+    }
     if (args_number(&console->args, "--rate", 0, 0, UINT32_MAX, &rate, error) != STATUS_OK) {
         return console_usage(console, "%s", error);
     }
@@ -132,9 +135,7 @@ enum client_exit user_create_run(struct console *console)
     }
     struct json_writer writer = console_params(console);
     json_field_string(&writer, "id", id);
-    if (role != NULL) {
-        json_field_string(&writer, "role", role);
-    }
+    json_field_string(&writer, "role", role);
     if (accounts != NULL) {
         patterns_write(&writer, "accounts", accounts);
     }
@@ -149,11 +150,6 @@ enum client_exit user_create_run(struct console *console)
     }
     json_object_close(&writer);
     end = console_call(console, "user.create", &reply);
-    if (end == CLIENT_DONE && role == NULL) {
-        (void)fprintf(console->errors, "warning: without --role, this user can pay from %s\n",
-                      accounts != NULL ? "all of --accounts"
-                                       : "the accounts that are named after it");
-    }
     if (end == CLIENT_DONE && key.until_ns != 0) {
         end = key_call(console, id, &key, &reply);
     }

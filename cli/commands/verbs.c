@@ -226,7 +226,7 @@ static const struct option clock_options[] = {
 static const struct option key_options[] = {KEY_OPTIONS, OPTIONS_END};
 
 static const struct option user_options[] = {
-    {"--role", "read|pay|operate|admin", false, "the user's role (default pay)"},
+    {"--role", "read|pay|operate|admin", false, "the user's role (required)"},
     {"--accounts", "LIST", false,
      "accounts the user can pay from: 'shop,customer:*' (default: ID and ID:*)"},
     {"--rate", "N", false,
@@ -240,10 +240,10 @@ static const struct option user_options[] = {
 static const struct option mandate_options[] = {
     {"--debit", "PATTERN", false, "accounts to pay from, such as carol or 'customer:*'"},
     {"--credit", "PATTERN", false, "accounts to pay to (default: all credit-normal accounts)"},
-    {"--max", "AMOUNT", false,
-     "spending limit, such as \"50.00 EUR\"; other currencies are not allowed"},
+    {"--max", "AMOUNT|unlimited", false,
+     "spending limit, such as \"50.00 EUR\"; other currencies are not allowed (required)"},
     {"--per", "payment|day|month|total", false,
-     "period that --max applies to, in UTC (default payment)"},
+     "period that --max applies to, in UTC (required with an amount)"},
     {"--for", "SPAN", false, "expire the mandate after this time, such as 30m, 8h or 7d"},
     {"--until", "TIME", false, "expire the mandate at this time (RFC 3339)"},
     {"--restores", NULL, false, "return what a hold releases to the period that counted it"},
@@ -259,13 +259,12 @@ static const struct option rule_options[] = {
     {"--debit", "PATTERN", false, "accounts to limit, each counted separately, such as 'seller:*'"},
     {"--credit", "PATTERN", false, "limit only payments to these accounts (default: all)"},
     {"--max", "AMOUNT", false, "spending limit, such as \"500.00 EUR\""},
-    {"--per", "payment|day|month|total", false,
-     "period that --max applies to, in UTC (default payment)"},
+    {"--per", "payment|day|month|total", false, "period that --max applies to, in UTC (required)"},
     {"--approvers", "USER,...", false,
      "users who can approve payments over the limit, which are otherwise refused"},
     {"--maker", "USER,...", false,
      "confirm that these parent users, who can act as the approvers, are trusted too"},
-    {"--need", "N", false, "number of approvals required (default 1)"},
+    {"--need", "N", false, "number of approvals (required with several approvers)"},
     {"--within", "SPAN", false, "time allowed for approval: 30m, 8h, 7d (default 24h)"},
     {"--restores", NULL, false, "return what a hold releases to the period that counted it"},
     {"--restores-unapproved", NULL, false, "return a pending payment that ends unpaid likewise"},
@@ -336,14 +335,6 @@ static const struct verb verbs[] = {
      follow_run},
     {"capture-all", "HOLD", "post all that is left of a hold", "", capture_all_options, 1, 1,
      follow_run},
-    {"refund", "PAYMENT [\"AMOUNT CURRENCY\"]", "use refund-amount or refund-all",
-     "Deprecated: without an amount, it refunds everything.\n", refund_options, 1, 3, follow_run},
-    {"hold", "FROM TO \"AMOUNT CURRENCY\" [--for SPAN]", "use reserve",
-     "Deprecated: a retry succeeds even if the hold has ended.\n", hold_options, 3, 4, pay_run},
-    {"capture", "HOLD [\"AMOUNT CURRENCY\"] [--keep]", "use capture-amount or capture-all",
-     "Deprecated: without an amount, it captures everything.\n", capture_options, 1, 3, follow_run},
-    {"raise", "HOLD [\"AMOUNT CURRENCY\"] [--for SPAN]", "use reserve-more",
-     "Deprecated: a retry succeeds even if the hold has ended.\n", raise_options, 1, 3, follow_run},
     {"release", "HOLD", "cancel a hold and free its money", "", follow_options, 1, 1, follow_run},
     {"payment get", "PAYMENT", "show a payment and its status",
      "PAYMENT is an id or a reference. Linked refunds, captures and releases are listed after the\n"
@@ -456,7 +447,7 @@ static const struct verb verbs[] = {
      "To find the arguments of `key end` for a leaked key:\n"
      "    PAYLEDGER_KEY=plk1_... payledger whoami\n",
      no_options, 0, 0, whoami_run},
-    {"user create", "ID [--role ROLE] [--accounts LIST] [--for SPAN]",
+    {"user create", "ID --role ROLE [--accounts LIST] [--for SPAN]",
      "create a user and its first API key",
      "The key is printed once, alone on standard output. The nodes store only its SHA-256:\n"
      "    export PAYLEDGER_KEY=$(payledger user create app --role pay --accounts 'customer:*')\n",
@@ -467,7 +458,7 @@ static const struct verb verbs[] = {
     {"user list", "", "list users", "", list_options, 0, 0, user_list_run},
     {"key create", "USER [--for SPAN]", "create another API key for a user",
      "The key is printed only once.\n", key_options, 1, 1, key_create_run},
-    {"mandate create", "HOLDER --debit PATTERN [--credit PATTERN] [--max AMOUNT --per day]",
+    {"mandate create", "HOLDER --debit PATTERN [--credit PATTERN] --max AMOUNT --per PERIOD",
      "let a user pay from accounts that it does not own",
      "A holder that does not exist is created, and its API key is printed once on standard "
      "output.\n"
@@ -478,7 +469,7 @@ static const struct verb verbs[] = {
      mandate_options, 1, 1, mandate_create_run},
     {"mandate list", "[HOLDER]", "list mandates and their remaining limits", "", list_options, 0, 1,
      rule_list_run},
-    {"rule create", "ID --debit PATTERN --max AMOUNT [--per day] [--approvers USER,...]",
+    {"rule create", "ID --debit PATTERN --max AMOUNT --per PERIOD [--approvers USER,...]",
      "set a spending limit or require approvals on accounts",
      "Rules also apply to administrators. To change a limit and keep its count, use rule update.\n"
      "    payledger rule create cap --debit 'customer:*' --max \"500.00 EUR\" --per day\n",

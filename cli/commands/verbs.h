@@ -79,7 +79,7 @@ enum client_exit payment_end(struct console *console, const struct value *paymen
 /* Whether a hold with this status reserves nothing any more. */
 bool hold_ended(struct text status);
 /* Takes a result of payment.create or of a simulation. If it replays a hold that has ended, or a
- * raise of one, reserve and reserve-more fail, and other commands warn. It may replace the reply.
+ * raise of one, reserve and reserve-more fail, and `call` warns. It may replace the reply.
  */
 enum client_exit replay_end(struct console *console, const struct value *result);
 /* Warns unless the count of a batch's holds that have ended is 0. */

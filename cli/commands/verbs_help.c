@@ -35,7 +35,6 @@ static const struct {
     {"users and API keys", {"whoami", "user", "key", "access"}},
     {"cluster and certificates", {"status", "cluster", "pki"}},
     {"tools", {"erase", "call", "bench", "completion"}},
-    {"deprecated", {"refund", "hold", "capture", "raise"}},
 };
 
 static bool verb_begins(const struct verb *verb, const char *words)
@@ -157,8 +156,23 @@ static bool group_print(FILE *out, const char *first)
     return false;
 }
 
+/* Words that do not say how much money moves, or whether a retry may find its hold ended. */
+static const struct {
+    const char *word, *instead;
+} replaced[] = {{"refund", "refund-amount or refund-all"},
+                {"capture", "capture-amount or capture-all"},
+                {"hold", "reserve"},
+                {"raise", "reserve-more"}};
+
 void verb_unknown(FILE *out, const char *first, const char *second)
 {
+    for (uint32_t i = 0; i < ARRAY_COUNT(replaced); i++) {
+        if (strcmp(first, replaced[i].word) == 0) {
+            (void)fprintf(out, "payledger: unknown command '%s': use %s\n", first,
+                          replaced[i].instead);
+            return;
+        }
+    }
     char both[2 * NEAREST_NAME_BYTES_MAX];
     (void)snprintf(both, sizeof(both), "%s%s%s", first, second != NULL ? " " : "",
                    second != NULL ? second : "");
