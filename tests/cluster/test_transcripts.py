@@ -1,88 +1,104 @@
-"""What a program saw of each release, it sees of this build: see tests/releases/transcripts/."""
+"""What a program saw of the last release, it sees of this build, except for the listed breaks."""
 import importlib
+import json
 import os
+import shlex
 import sys
 
 from harness import TREE, case
+from releases import TENTH
 
 TRANSCRIPTS = os.path.join(TREE, "tests", "releases", "transcripts")
 sys.path.append(TRANSCRIPTS)
 transcript = importlib.import_module("transcript")
 
-# Where beb403e3 contradicts ce315c18. docs/operations/upgrade-format-3.md lists each difference.
-# An entry covers the paths that begin with it. Add none for a difference of a later build.
-SUPERSEDED = (
-    "example 19 payment.batch: .result.results[].error.data.recorded",
-    "example 29 ledger.info: .result.payments",  # aborted batch items are not counted
-    "batch: atomic: .result.results[].error.data.recorded",
-    "pay: amount 2^112: .result",
-    "POST: notification: ",
-    "duplicate key: .id",
-    "too deep: .id",
-    "payledger batch a.csv --name may --json: .stdout",
-    "payledger batch a.csv --name may --chunk 1 --json: .stdout",
-    "payledger batch b.jsonl --atomic --json: .stdout",
-    "payledger batch short.csv --name june: .status",
-)
+
+def without_nulls(value):
+    if isinstance(value, list):
+        return list(map(without_nulls, value))
+    if isinstance(value, dict):
+        return {name: without_nulls(one) for name, one in value.items() if one is not None}
+    return value
 
 
-async def check(run, commit, superseded=()):
-    found = await transcript.replay(run.build, os.path.join(TRANSCRIPTS, f"{commit}.jsonl"))
-    broken = [f"{where} {text}" for where, text in found.items()
-              if not where.startswith(superseded)]
-    assert not broken, "\n".join(broken)
-    unused = [one for one in superseded if not any(where.startswith(one) for where in found)]
-    assert not unused, f"no longer different: {unused}"
+def setting(**fields):
+    """Updates a request: it gets these fields, and loses all that are null."""
+    def update(step):
+        request = json.loads(step["rpc"]) if isinstance(step["rpc"], str) else step["rpc"]
+        return {"rpc": {**request, "params": without_nulls({**request["params"], **fields})}}
+    return update
 
 
-@case(120)
-async def ce315c18(run):
-    await check(run, "ce315c18", SUPERSEDED)
+def adding(options):
+    return lambda step: {**step, "run": step["run"] + shlex.split(options)}
 
 
-@case(120)
-async def beb403e3(run):
-    await check(run, "beb403e3")
+def renamed(command):
+    return lambda step: {**step, "run": ["payledger", command, *step["run"][2:]]}
 
 
-@case(120)
-async def release_75058d70(run):
-    await check(run, "75058d70")
+ID = "00000000-0000-4000-8000-0000000000"
+NULLS = ("amount amounts hold_seconds use_expiring up_to conditions valid_until total min state "
+         "frozen counts_forced closed_before accounts until max")
+REFUND, CAPTURE = "use refund-amount or refund-all", "use capture-amount or capture-all"
+# The steps that now fail, by the start of their names. Each has a text of its error, and the
+# update after which it returns what the release did. The changelog lists exactly these breaks.
+BREAKS = {
+    **{f"omissions: null {name}": (f"{name}: must not be null", setting())
+       for name in NULLS.split()},
+    "omissions: no role": ("a role is required", setting(role="pay")),
+    "example 32 user.create": ("a role is required", setting(role="pay")),
+    "omissions: no per": ("a limit needs its period", setting(per="payment")),
+    "omissions: per without max": ("per needs max", setting(per=None)),
+    "omissions: no need": ("number of approvals", setting(need=1)),
+    "omissions: future seq": ("point_not_reached", None),
+    "omissions: proxy without a key": ("401", None),
+    "payledger account get alice --at 1798761600": ("point_not_reached", None),
+    "payledger user create app --accounts": ("--role is required", adding("--role pay")),
+    "payledger mandate create ann": ("--max is required", adding("--max unlimited")),
+    **{f"payledger {words}": ("--per is required", adding("--per payment"))
+       for words in ("mandate create app", "rule create g", "rule create big --debit cash")},
+    "payledger rule create h": ("--need is required", adding("--need 1")),
+    "payledger hold ": ("use reserve", renamed("reserve")),
+    "payledger raise ": ("use reserve-more", renamed("reserve-more")),
+    f"payledger capture {ID}c1": (CAPTURE, renamed("capture-all")),
+    f"payledger capture {ID}d5": (CAPTURE, renamed("capture-amount")),
+    **{f"payledger refund {name}": (REFUND, renamed("refund-all")) for name in ("first", f"{ID}d5")},
+    **{f"payledger refund {ID}{end}": (REFUND, renamed("refund-amount")) for end in ("a2", "d3")},
+    **{f"flags of payledger {command}": ("'status': 2", None)
+       for command in ("refund", "capture", "hold", "raise")},
+    "methods": ("'role': '<any>'", None),
+}
+NOW_REQUIRED = [".rule.create.per", ".user.create.role"]
 
 
-@case(120)
-async def release_c8ce1963(run):
-    await check(run, "c8ce1963")
-
-
-@case(120)
-async def release_4afd7926(run):
-    await check(run, "4afd7926")
-
-
-@case(120)
-async def release_39622711(run):
-    await check(run, "39622711")
-
-
-@case(120)
-async def release_57ecea50(run):
-    await check(run, "57ecea50")
-
-
-@case(120)
-async def release_b9dde93b(run):
-    await check(run, "b9dde93b")
-
-
-@case(120)
-async def release_5e21c8a8(run):
-    await check(run, "5e21c8a8")
+def break_of(name):
+    """A name that is a key of BREAKS matches only itself."""
+    starts = [one for one in BREAKS if name.startswith(one) and not one.startswith("flags")]
+    return name if name in BREAKS else max(starts, key=len, default=None)
 
 
 @case(120)
-async def release_c0f4f108(run):
-    await check(run, "c0f4f108")
+async def only_the_listed_calls_of_the_last_release_differ(run):
+    with open(os.path.join(TRANSCRIPTS, f"{TENTH}.jsonl"), encoding="utf-8") as file:
+        steps = list(map(json.loads, file))
+    player, broken, faults = transcript.Player(run.build), set(), []
+    try:
+        for step in steps:
+            got = await player.play(step)
+            found = dict(transcript.differences(step["expect"], got))
+            if found and (name := break_of(step["name"])):
+                broken.add(name)
+                error, update = BREAKS[name]
+                assert error in f"{got} {player.errors}", (step["name"], got, player.errors)
+                assert name != "methods" or sorted(found) == NOW_REQUIRED, found
+                found = dict(transcript.differences(
+                    step["expect"], await player.play(update(step)))) if update else {}
+            faults += [f"{step['name']}: {where} {text}" for where, text in found.items()]
+    finally:
+        player.close()
+    assert not faults, "\n".join(faults)
+    assert broken == set(BREAKS), f"no longer different: {set(BREAKS) - broken}"
 
 
 @case()

@@ -46,7 +46,7 @@ CALLS = [("no.such", {}), ("currency.create", {"code": "EUR", "scale": 3}),
 FILES = {
     "a.csv": "debit,credit,amount,currency,reference\nbank,alice,1.00,EUR,one\n"
              "shop,alice,900.00,EUR,two\n",
-    "short.csv": "debit,credit,amount,currency\nbank,alice,5,EUR\n",
+    "dated.csv": "debit,credit,amount,currency,effective_at\nbank,shop,2.00,EUR,01/02/2020\n",
     "b.jsonl": json.dumps({"id": "00000000-0000-4000-8000-0000000000b1", **PAY}) + "\n",
 }
 CONFIG = """cluster = "other"
@@ -65,6 +65,7 @@ BOUNDS = {"least": (1, 1, 100, 16, 0, 5, 50, 1, 1, 64),
 
 ID = "--id 00000000-0000-4000-8000-0000000000"
 BENCH = "payledger bench --json --seconds 1 --accounts 4 --connections 1 --rate 50 --mix 1:1"
+CREDIT = "--main card --pays shop --expires 2200-01-01 --expires-to bank"
 COMMANDS = f"""
 payledger currency create EUR 2 --json
 payledger currency create USD 2 --json
@@ -102,24 +103,19 @@ payledgerd format --config least.conf --node 1
 payledgerd format --config most.conf --node 1
 payledgerd format --config wrong.conf --node 1
 """
-ONLY_CE315C18 = f"""
-{BENCH} --arrivals uniform --backlog 9 --distribution zipf --exponent 0.99 --seed 1 --retry on
-{BENCH} --reads payment --verify all --to followers --series s --flush-dir . --progress off
-payledger batch short.csv --name june
-"""
-SINCE_BEB403E3 = f"""
-payledger hold alice shop 5.00 EUR --for 1h {ID}c1 --json
+MORE_COMMANDS = f"""
+payledger reserve alice shop 5.00 EUR --for 1h {ID}c1 --json
 payledger holds --json
-payledger capture 00000000-0000-4000-8000-0000000000c1 {ID}c2 --json
-payledger refund first {ID}c3 --json
-payledger refund 00000000-0000-4000-8000-0000000000a2 1.00 EUR {ID}c4 --json
+payledger capture-all 00000000-0000-4000-8000-0000000000c1 {ID}c2 --json
+payledger refund-all first {ID}c3 --json
+payledger refund-amount 00000000-0000-4000-8000-0000000000a2 1.00 EUR {ID}c4 --json
 payledger payment get first --json
 payledger account freeze shop --json
 payledger account unfreeze shop --json
 payledger statement shop --json
 payledger statement shop --csv
 payledger events --from 0 --limit 8
-payledger user create app --accounts alice --json
+payledger user create app --role pay --accounts alice --json
 payledger key create app --json
 payledger user list --json
 payledger mandate list --json
@@ -129,16 +125,14 @@ payledgerd test --config least.conf --node 1
 payledgerd backup --config cluster.conf --node 1 --to backup
 payledgerd check --from backup
 {BENCH} --to leader --verify 10
-"""
-SINCE_75058D70 = f"""
 payledger pay alice shop 1.00 EUR --dry-run --json
 payledger pay alice shop 1.00 EUR --up-to --if-min alice=1.00 {ID}d1 --json
 payledger pay alice shop 1.00 EUR --if-min alice=1000.00 {ID}d2 --json
 payledger pay alice shop 2.00 EUR --split bank=10% {ID}d3 --json
-payledger refund 00000000-0000-4000-8000-0000000000d3 1.00 EUR {ID}d4 --json
-payledger hold alice shop 5.00 EUR --for 1h {ID}d5 --json
-payledger raise 00000000-0000-4000-8000-0000000000d5 1.00 EUR {ID}d6 --json
-payledger capture 00000000-0000-4000-8000-0000000000d5 1.00 EUR --keep {ID}d7 --json
+payledger refund-amount 00000000-0000-4000-8000-0000000000d3 1.00 EUR {ID}d4 --json
+payledger reserve alice shop 5.00 EUR --for 1h {ID}d5 --json
+payledger reserve-more 00000000-0000-4000-8000-0000000000d5 1.00 EUR {ID}d6 --json
+payledger capture-amount 00000000-0000-4000-8000-0000000000d5 1.00 EUR --keep {ID}d7 --json
 payledger release 00000000-0000-4000-8000-0000000000d5 {ID}d8 --json
 payledger account update shop --metadata '{{"tier":1}}' --json
 payledger account list --prefix s --csv
@@ -149,9 +143,7 @@ payledger completion bash
 payledgerd check --from backup --full
 payledgerd restore --config most.conf --node 1 --from backup
 payledgerd import --from missing.jsonl --to imported
-"""
-SINCE_C8CE1963 = f"""
-payledger refund 00000000-0000-4000-8000-0000000000d5 --all-captures {ID}e1 --json
+payledger refund-all 00000000-0000-4000-8000-0000000000d5 --all-captures {ID}e1 --json
 payledger pay alice shop 1.00 EUR --effective-at 2020-01-15 --reference dated {ID}e2 --json
 payledger payment list --reference-prefix dat --json
 payledger period close 2020-01 --json
@@ -170,8 +162,6 @@ payledger erase --payment first --dry-run --json
 payledger erase --payment first --yes --json
 payledger payment get 00000000-0000-4000-8000-0000000000a1 --json
 payledgerd rebuild --config cluster.conf --node 1
-"""
-SINCE_4AFD7926 = f"""
 payledger period window off --json
 payledger period zone +01:00 --json
 payledger period future 30d --json
@@ -188,16 +178,13 @@ payledger rule create day --debit shop --max '9.00 EUR' --per day --restores-una
 payledger erase --payment dated --related --dry-run --json
 payledger period zone off --json
 payledgerd proceed --config cluster.conf --node 1 --without 2
-"""
-CREDIT = "--main card --pays shop --expires 2200-01-01 --expires-to bank"
-SINCE_39622711 = f"""
 payledger account open card EUR --json
 payledger account open card:bonus EUR {CREDIT} --json
 payledger account update card:bonus --expires 2199-01-01 --json
 payledger pay bank card:bonus 5.00 EUR {ID}91 --json
 payledger rule create card --debit card --max '9.00 EUR' --per total --counts-forced --json
 payledger rule update card --max '8.00 EUR' --json
-payledger mandate create app --id app:card --debit card --max '1.00 EUR' --json
+payledger mandate create app --id app:card --debit card --max '1.00 EUR' --per payment --json
 payledger mandate update app:card --max '2.00 EUR' --json
 payledger user update app --may force_pay,expire --json
 payledger pay card shop 1.00 EUR --use-expiring {ID}92 --json
@@ -209,8 +196,6 @@ payledger pay card:bonus shop 2.00 EUR --force {ID}97 --json
 payledger payment get fuel --json
 payledger account get card --json
 payledger account list --main card --json
-"""
-SINCE_57ECEA50 = f"""
 payledger period date-expiries on --json
 payledger user update app --may rate --json
 payledger reserve card shop '4.00 EUR' --force --for 1h --reference advice {ID}81 --json
@@ -219,7 +204,50 @@ payledger period date-expiries off --json
 payledgerd backup --config cluster.conf --node 1 --to backup --merge
 payledgerd check --from backup --record-failure-only
 """
-DATED_CSV = "debit,credit,amount,currency,effective_at\nbank,shop,2.00,EUR,01/02/2020\n"
+# Requests that lack a value, on a ledger of their own.
+OMISSIONS_SETUP = f"""
+payledger currency create EUR 2
+payledger account open bank EUR --overdraft unlimited
+payledger account open alice EUR
+payledger user create ann --role read
+payledger user create bob --role read
+payledger pay bank alice '9.00 EUR' {ID}01
+payledger reserve bank alice '9.00 EUR' {ID}02
+payledger rule create big --debit bank --max '90.00 EUR' --per day
+payledger mandate create bob --id bob:all --debit bank --max '90.00 EUR' --per day
+"""
+LIMIT = {"debit": "alice", "currency": "EUR", "max": "100"}
+OMISSIONS = {
+    "null amount": ("payment.create", {"refund": ID[5:] + "01", "amount": None}),
+    "null amounts": ("payment.create", {"capture": ID[5:] + "02", "amounts": None}),
+    **{f"null {name}": ("payment.create", {**PAY, name: None})
+       for name in ("hold_seconds", "use_expiring", "up_to", "conditions", "valid_until")},
+    "null total": ("payment.create", {**LEG, "credit": "bank", "up_to": True, "total": None}),
+    "null min": ("payment.create",
+                 {**PAY, "conditions": [{"account": "alice", "min": None, "max": "9999"}]}),
+    "null reference": ("payment.create", {**PAY, "reference": None, "total": None}),
+    "null state": ("account.update", {"id": "alice", "state": None, "tier": "gold"}),
+    "null frozen": ("user.update", {"id": "ann", "frozen": None, "rate": 5}),
+    "null counts_forced": ("rule.update", {"id": "big", "max": "9", "counts_forced": None}),
+    "null closed_before": ("period.set", {"closed_before": None, "window_seconds": 60}),
+    "null accounts": ("user.create", {"id": "cy", "role": "read", "accounts": None}),
+    "null until": ("key.create", {"user": "ann", "fingerprint": "2" * 64, "until": None}),
+    "null max": ("mandate.create", {"id": "a", "holder": "ann", "debit": "alice", "max": None}),
+    "no role": ("user.create", {"id": "di"}),
+    "no max": ("mandate.create", {"id": "b", "holder": "ann", "debit": "alice"}),
+    "per without max": ("mandate.create",
+                        {"id": "c", "holder": "ann", "debit": "alice", "per": "payment"}),
+    "no per of a mandate": ("mandate.create", {"id": "d", "holder": "ann", **LIMIT}),
+    "no per of a rule": ("rule.create", {"id": "e", **LIMIT}),
+    "no need": ("rule.create", {"id": "f", **LIMIT, "per": "day", "approvers": ["ann", "bob"]}),
+    "future seq": ("account.get", {"id": "alice", "at": 1798761600}),
+}
+OMITTING_COMMANDS = """
+payledger mandate create ann --id ann:all --debit bank --json
+payledger rule create g --debit alice --max '1.00 EUR' --json
+payledger rule create h --debit alice --max '1.00 EUR' --per day --approvers ann,bob --json
+payledger account get alice --at 1798761600 --json
+"""
 
 
 def uuid(number):
@@ -253,12 +281,10 @@ def preparations(text):
 def documented(checkout):
     """The requests of the release's protocol page, which build on one another."""
     docs = pathlib.Path(checkout, "docs")
-    pages = [docs / "protocol.md"]
-    if not pages[0].exists():
-        methods = docs / "reference" / "methods"
-        index = (methods / "README.md").read_text("utf-8")
-        names = re.findall(r"^\d+\. \[.*\]\((.+)\)$", index, re.M)
-        pages = [docs / "reference" / "protocol.md", *(methods / name for name in names)]
+    methods = docs / "reference" / "methods"
+    index = (methods / "README.md").read_text("utf-8")
+    names = re.findall(r"^\d+\. \[.*\]\((.+)\)$", index, re.M)
+    pages = [docs / "reference" / "protocol.md", *(methods / name for name in names)]
     parts = re.split(r"(?s)```json request\n(.*?)\n```",
                      "".join(page.read_text("utf-8") for page in pages))
     for number, (before, text) in enumerate(zip(parts[::2], parts[1::2]), 1):
@@ -271,11 +297,11 @@ def documented(checkout):
                    "measures": name in ("cluster.status", "cluster.clock", "cluster.clients")}
 
 
-def requests(takes_any_reference):
+def requests():
     yield from ({"rpc": text, "name": name} for name, text in TEXTS.items())
     yield from (call(f"{method} {json.dumps(params)}", method, params) for method, params in CALLS)
     changes = {**PAYMENTS, **{f"reference with {name}": {"reference": text}
-                              for name, text in REFERENCES.items() if takes_any_reference}}
+                              for name, text in REFERENCES.items()}}
     for number, (name, change) in enumerate(changes.items(), 1000):
         step = call(f"pay: {name}", "payment.create", {"id": uuid(number), **PAY, **change})
         yield step
@@ -284,12 +310,23 @@ def requests(takes_any_reference):
     for number, mode in enumerate(("independent", "atomic"), 1):
         items = [{"id": uuid(2000 + number), **PAY}, {"id": uuid(3000 + number), **LEG}]
         yield call(f"batch: {mode}", "payment.batch", {"mode": mode, "items": items})
-    # Last, because the releases differ in whether it takes a seq.
     yield call("pay: amount 2^112", "payment.create",
                {"id": uuid(4000), **PAY, "amount": str(2 ** 112)})
 
 
-def routes(first_release):
+def omissions():
+    yield {"cluster": "new", "name": "cluster for the omissions"}
+    yield from ({**step, "name": f"omissions: {step['name']}"}
+                for step in commands(OMISSIONS_SETUP))
+    for number, (name, (method, params)) in enumerate(OMISSIONS.items(), 5000):
+        yield call(f"omissions: {name}", method,
+                   {"id": uuid(number), **params} if method == "payment.create" else params)
+    yield from commands(OMITTING_COMMANDS)
+    yield {"http": "POST /v1", "name": "omissions: proxy without a key", "body": INFO,
+           "headers": {**JSON, "X-Forwarded-For": "192.0.2.1"}}
+
+
+def routes():
     paths = ["/", "/metrics", "/livez", "/readyz", "/v1", "/nowhere"]
     yield from ({"http": f"GET {path}", "name": f"GET {path}"} for path in paths)
     yield {"http": "PUT /v1", "name": "PUT"}
@@ -299,9 +336,8 @@ def routes(first_release):
     for name, (body, headers) in posts.items():
         yield {"http": "POST /v1", "name": f"POST: {name}", "body": body, "headers": headers}
     yield {"websocket": json.loads(INFO), "name": "WebSocket", "messages": 1}
-    if not first_release:
-        request = call("", "event.subscribe", {"from": 0})["rpc"]
-        yield {"websocket": request, "name": "subscription", "messages": 1}
+    request = call("", "event.subscribe", {"from": 0})["rpc"]
+    yield {"websocket": request, "name": "subscription", "messages": 1}
 
 
 def flags(build):
@@ -314,34 +350,21 @@ def flags(build):
 
 
 def steps(checkout, build):
-    third = os.path.exists(os.path.join(checkout, "sdk"))
-    fourth = os.path.exists(os.path.join(checkout, "sdk", "go"))
-    fifth = os.path.exists(os.path.join(checkout, "docs", "internals", "reads.md"))
-    sixth = os.path.exists(os.path.join(checkout, "docs", "guides", "cards.md"))
-    seventh = os.path.exists(os.path.join(checkout, "docs", "guides", "node-choice.md"))
-    first = not third and not os.path.exists(os.path.join(checkout, "docs", "batch.md"))
     yield {"cluster": "new", "name": "cluster for the examples"}
     yield from documented(checkout)
+    yield from omissions()
     yield {"cluster": "new", "name": "cluster for the commands"}
-    more = "" if first else 'log_format = "json"  log_requests = 0  admin = "' + "1" * 64 + '"'
-    more += "  confirm_results = true" * fourth
-    more += "  cached_accounts = 8  preferred_leader = 1" * fifth
-    raft = "  snapshot_seconds = 60" * fourth + "  peer_wait_seconds = 0" * fifth
+    more = (f'log_format = "json"  log_requests = 0  admin = "{"1" * 64}"  confirm_results = true'
+            "  cached_accounts = 8  preferred_leader = 1")
+    raft = "  snapshot_seconds = 60  peer_wait_seconds = 0"
     configs = {f"{name}.conf": CONFIG.format(*numbers, name=name, more=more, raft=raft)
                for name, numbers in BOUNDS.items()}
     for name, text in {**FILES, **configs}.items():
         yield {"write": name, "name": name, "text": text}
     yield from commands(COMMANDS)
-    yield from routes(first)
-    yield from requests(first or third)
-    yield from commands(ONLY_CE315C18 if first else SINCE_BEB403E3)
-    yield from commands(SINCE_75058D70 if third else "")
-    yield from commands(SINCE_C8CE1963 if fourth else "")
-    if fifth:
-        yield {"write": "dated.csv", "name": "dated.csv", "text": DATED_CSV}
-        yield from commands(SINCE_4AFD7926)
-    yield from commands(SINCE_39622711 if sixth else "")
-    yield from commands(SINCE_57ECEA50 if seventh else "")
+    yield from routes()
+    yield from requests()
+    yield from commands(MORE_COMMANDS)
     yield {"metrics": "all", "name": "metrics"}
     yield {"methods": "all", "name": "methods"}
     yield from flags(build)

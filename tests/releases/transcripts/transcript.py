@@ -34,6 +34,7 @@ class Player:
     def __init__(self, build):
         self.build = build
         self.node = None
+        self.errors = ""  # the standard error of the last program
 
     def close(self):
         if self.node is not None:
@@ -85,6 +86,7 @@ class Player:
         done = self.node.program(*words, env={"PAYLEDGER_NODES": address})
         # `status` fails for problems of the machine too, such as a slow disk.
         seen = {} if words[1] == "status" else {"status": done.returncode}
+        self.errors = done.stderr
         if "stdout" in step and done.stdout:
             seen["stdout"] = parse(done.stdout, step["stdout"])
         return seen
@@ -135,17 +137,3 @@ def differences(wanted, got, path=""):
             yield from differences(old, new, f"{path}[]")
     elif type(wanted) is not type(got) or wanted != got:
         yield path, f"{got!r:.200} was {wanted!r:.200}"
-
-
-async def replay(build, path):
-    """Returns {"step name: path": what is wrong} for all steps of a transcript."""
-    found = {}
-    player = Player(build)
-    try:
-        with open(path, encoding="utf-8") as file:
-            for step in map(json.loads, file):
-                for where, text in differences(step["expect"], await player.play(step)):
-                    found[f"{step['name']}: {where}"] = text
-    finally:
-        player.close()
-    return found
