@@ -127,7 +127,8 @@ def key(context):
     """The user sees only his accounts, so answers are veiled, too. The twins swap parts after each
     round: what differs between them besides the key is then once for it, and once against it."""
     def payer(system):
-        words = system.tool("user", "create", "bench", "--accounts", "bank,bench-*").split()
+        words = system.tool("user", "create", "bench", "--role", "pay", "--accounts",
+                            "bank,bench-*").split()
         return {"PAYLEDGER_BENCH_KEY": next(word for word in words if word.startswith("plk1_"))}
 
     with twin(context) as one, started(context.own()) as other:

@@ -32,8 +32,8 @@ def guide(customers: str = "customer:*", sellers: str = "seller:*") -> list[Call
     """As in docs/guides/limits-and-approvals.md, without the rule `check`."""
     return [
         user("app", sorted({customers, sellers, "fees", "vat"}), may=["close", "force", "tier"]),
-        ("user.create", {"id": "bot"}),
-        ("user.create", {"id": "till"}),
+        ("user.create", {"id": "bot", "role": "pay"}),
+        ("user.create", {"id": "till", "role": "pay"}),
         ("user.create", {"id": "ann", "role": "read", "accounts": ["*"]}),
         mandate("top-ups", "app", "bank", customers),
         mandate("payouts", "app", sellers, "bank"),

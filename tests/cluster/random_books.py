@@ -45,7 +45,8 @@ class History:
             self.approvers[name] = await user(node, name, ["*"], role="read")
         for name, need in ("ann", 1), ("shop", 2):
             await node.call("rule.create", {
-                "id": name, "debit": name, "currency": "EUR", "max": "45", "need": need,
+                "id": name, "debit": name, "currency": "EUR", "max": "45", "per": "payment",
+                "need": need,
                 "approvers": APPROVERS, "within_seconds": self.random.choice((2, 7, 7)) * DAY_S})
         await node.call("period.set", {"date_expiries": self.one_in(2)})
         await self.pay({"debit": "bank", "credit": "ann", "amount": "300"})

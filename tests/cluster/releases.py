@@ -132,7 +132,7 @@ def pending_history(fingerprint):
                 expires_to="unused"),
         ("user.create", {"id": "anna", "role": "read", "fingerprint": fingerprint}),
         ("rule.create", {"id": "big", "debit": "acme", "currency": "EUR", "max": "1000",
-                         "approvers": ["anna"], "within_seconds": 60 * 86400}),
+                         "per": "payment", "approvers": ["anna"], "within_seconds": 60 * 86400}),
         ("payment.create", legs_payment(leg("acme", "acme:pack", 2000),
                                         leg("acme:pack", "revenue", 500),
                                         force=True, reference="chain"))]

@@ -10,7 +10,8 @@ def key_of(user):
 
 
 def user_params(user, **more):
-    return {"id": user, "fingerprint": hashlib.sha256(key_of(user).encode()).hexdigest(), **more}
+    fingerprint = hashlib.sha256(key_of(user).encode()).hexdigest()
+    return {"id": user, "role": "pay", "fingerprint": fingerprint, **more}
 
 
 def uid(number):

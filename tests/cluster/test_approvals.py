@@ -33,10 +33,11 @@ class Office:
         self.rule, self.clerk = fresh("big"), fresh("clerk")
         self.approvers = [fresh(name) for name in ("anna", "ben", "cleo")]
         self.keys = {name: new_user(cluster, name, "--role", "read") for name in self.approvers}
-        self.keys[self.clerk] = new_user(cluster, self.clerk, "--accounts", self.seller)
+        self.keys[self.clerk] = new_user(cluster, self.clerk, "--role", "pay", "--accounts",
+                                         self.seller)
         await self.admin.call("rule.create", {
             "id": self.rule, "debit": self.seller, "currency": self.book.currency, "max": "100",
-            "approvers": [*self.approvers, self.clerk], **rule})
+            "need": 1, "approvers": [*self.approvers, self.clerk], **rule})
         return self
 
     async def login(self, name, node=1):

@@ -89,7 +89,7 @@ async def any_moment_comes_back(run):
     client = await run.client(cluster, 1)
     book = await Book.make(client)
     account = await book.customer(client)
-    await client.call("user.create", {"id": "bot"})
+    await client.call("user.create", {"id": "bot", "role": "pay"})
     await client.call("mandate.create", {"id": account, "holder": "bot", "debit": account})
     backup = Backup(cluster)
     moments = []
@@ -107,7 +107,7 @@ async def any_moment_comes_back(run):
         await client.call("mandate.end", {"id": one})
         await client.call("account.update", {"id": one, "state": "frozen"})
     await client.call("rule.create", {"id": "cap", "debit": account, "currency": book.currency,
-                                      "max": "1"})
+                                      "max": "1", "per": "payment"})
     await cluster.terminate(1)
     last = backup.add(1)  # also of a node that does not run
     batch_end = together["results"][-1]["result"]["seq"]

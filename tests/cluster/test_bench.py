@@ -50,7 +50,8 @@ async def open_loop_keeps_its_rate(run):
 @case(limit_s=90)
 async def the_load_has_a_key_of_its_own(run):
     cluster = await run.common()
-    key = pay_tool(cluster, "user", "create", "loader", "--accounts", "bench-*").stdout.strip()
+    key = pay_tool(cluster, "user", "create", "loader", "--role", "pay", "--accounts",
+                   "bench-*").stdout.strip()
     result = bench(cluster, "--seconds", "1", "--rate", "50", env={"PAYLEDGER_BENCH_KEY": key})
     is_right(result)
     assert "payment.posted" in pay_tool(cluster, "events", "--user", "loader", "--json").stdout

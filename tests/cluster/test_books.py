@@ -51,7 +51,7 @@ async def pending_bonus(client):
     """The approver sees none of the accounts."""
     await client.settled("user.create", user_params("boss", role="read"))
     await client.settled("rule.create", {"id": "large", "debit": "customer:1", "currency": "USD",
-                                         "max": "0", "approvers": ["boss"]})
+                                         "max": "0", "per": "payment", "approvers": ["boss"]})
     for number, time in ((1, "2025-01-01T04:00:00Z"), (2, "2025-01-01T05:00:00Z"), (3, None)):
         await client.settled("payment.create", payment(
             "customer:1", "bank", 100, id=uid(number), effective_at=time,

@@ -304,12 +304,12 @@ async def a_month_as_a_table_and_as_csv(run):
     day = last["time"][:10]
     assert as_json(cluster, "statement", alice, "--to", day)["closing"] == "300"  # with that day
     assert as_json(cluster, "account", "get", alice, "--at", day)["posted"] == "300"
-    pay_tool(cluster, "refund", last["id"], f"0.50 {code}")
+    pay_tool(cluster, "refund-amount", last["id"], f"0.50 {code}")
     order = f"{alice} order"
     capture = str(uuid.uuid4())
-    pay_tool(cluster, "hold", alice, shop, f"1.00 {code}", "--for", "1h", "--reference", order)
-    pay_tool(cluster, "capture", order, "--id", capture)
-    pay_tool(cluster, "refund", order)
+    pay_tool(cluster, "reserve", alice, shop, f"1.00 {code}", "--for", "1h", "--reference", order)
+    pay_tool(cluster, "capture-all", order, "--id", capture)
+    pay_tool(cluster, "refund-all", order)
     month = as_json(cluster, "account", "get", alice)["opened_at"][:7]
     lines = pay_tool(cluster, "statement", alice, "--month", month, "--csv").stdout.splitlines()
     rows = list(csv.DictReader(lines))

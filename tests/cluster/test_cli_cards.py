@@ -37,7 +37,7 @@ async def a_hold_is_lowered_and_captured_by_force(run):
     assert "carol shop:1 30.00 EUR" in tool("holds")
     assert "freed 20.00 500.00" in tool("history", "carol")
     tool("account", "freeze", "carol")
-    assert "--force needs" in tool("capture", "a", "--force", status=USAGE)
+    assert "unknown option" in tool("capture-all", "a", "--force", status=USAGE)
     tool("capture-amount", "a", "35.00 EUR", "--force", "--reference", "c")
     shown = tool("payment", "get", "a")
     assert "captured lowered excess carol shop:1 50.00 EUR 35.00 20.00 5.00" in shown, shown
@@ -104,11 +104,12 @@ async def limits_change_and_keep_their_count(run):
     assert "changed_meanwhile" in tool("rule", "update", "cap", "--max", "1", "--if-seq", "1",
                                        status=REFUSED)
     assert "no active rule other" in tool("rule", "update", "other", "--max", "1", status=REFUSED)
-    tool("mandate", "create", "bot", "--id", "m", "--debit", "carol", "--max", "5.00 EUR")
+    tool("mandate", "create", "bot", "--id", "m", "--debit", "carol", "--max", "5.00 EUR", "--per",
+         "payment")
     shown = tool("mandate", "update", "m", "--max", "2.50 EUR", "--until", "2200-01-01T00:00Z")
     assert "2.50 EUR" in shown and "2200-01-01T00:00:00" in shown, shown
     may = "close,freeze,unfreeze,force,tier,period,force_pay,expire"
-    tool("user", "create", "app", "--may", may)
+    tool("user", "create", "app", "--role", "pay", "--may", may)
     assert "pay+" + may.replace(",", "+") in tool("user", "list")
 
 

@@ -138,7 +138,7 @@ async def empty_results_and_refusals_say_why(run):
     for option, value in (("--account", "anm"), ("--account", "anm:*"), ("--user", "anm")):
         assert f"there is no {option[2:]} {value}" in cli.run("events", option, value).stderr
     assert "no account" in cli.run("account", "list", "--prefix", "anm").stderr
-    cli.run("hold", cli.bank, cli.alice, f"5 {cli.currency}")
+    cli.run("reserve", cli.bank, cli.alice, f"5 {cli.currency}")
     said = cli.run("account", "close", cli.alice, status=REFUSED).stderr
     assert f"5.00 {cli.currency} are held for this account" in said, said
     done = cli.cluster.tool("status", *cli.options, env={"PAYLEDGER_CA": "no.pem"}, check=False)
@@ -150,7 +150,8 @@ async def a_mandate_limits_payouts_to_a_debit_normal_account(run):
     cli = Cli(await run.common()).setup()
     cash, user = fresh("cash-"), fresh("app-")
     cli.run("account", "open", cash, cli.currency.lower(), "--normal", "debit")
-    cli.run("user", "create", user, "--accounts", cli.alice)
+    cli.run("user", "create", user, "--role", "pay", "--accounts", cli.alice)
     for credit, noted in ((cash, False), (cli.bank, True)):
-        said = cli.run("mandate", "create", user, "--debit", cli.alice, "--credit", credit).stderr
+        said = cli.run("mandate", "create", user, "--debit", cli.alice, "--credit", credit, "--max",
+                       "unlimited").stderr
         assert ("does not limit" in said) == noted, said

@@ -164,7 +164,8 @@ async def a_refusal_says_what_to_mend(run):
     assert "without *" in said("account", "list", "--prefix", "shop:*")
     assert "payment.posted" in said("events", "--type", "paid")
     paid = cli.json("pay", cli.bank, cli.alice, f"1.00 {cli.currency}")["id"]
-    key = cli.run("user", "create", fresh("u"), "--accounts", cli.alice).stdout.strip()
-    done = pay_tool(cluster, "refund", paid, "--force", node=1, status=REFUSED,
+    key = cli.run("user", "create", fresh("u"), "--role", "pay", "--accounts",
+                  cli.alice).stdout.strip()
+    done = pay_tool(cluster, "refund-all", paid, "--force", node=1, status=REFUSED,
                     env={"PAYLEDGER_KEY": key})
     assert "force requires an administrator" in done.stderr, done

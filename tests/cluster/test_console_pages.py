@@ -122,8 +122,10 @@ async def payments_are_filtered_and_amounts_say_what_they_are(run):
     await ann.call("cluster.upgrade")
     await ann.call("account.open", {"id": "carol:bonus", "currency": "EUR"})
     await ann.call("rule.create", {"id": "large", "debit": "carol", "currency": "EUR", "max": "99",
+                                   "per": "payment",
                                    "approvers": ["ann"]})
-    await ann.call("rule.create", {"id": "cap", "debit": "shop", "currency": "EUR", "max": "2"})
+    await ann.call("rule.create", {"id": "cap", "debit": "shop", "currency": "EUR", "max": "2",
+                                   "per": "payment"})
     sweep = [{**leg(name, "shop", 30000), "up_to": True} for name in ("carol:bonus", "carol")]
     for client, one in (
             (ann, payment("bank", "shop", 5, reference="a-paid")),

@@ -300,7 +300,8 @@ async def refunds_and_releases_follow_legs_holds_and_permissions(run):
         await show.click("#cancel")
 
         await ann.call("mandate.create", {"id": "goodwill", "holder": "audit", "debit": "fees",
-                                          "credit": "bank", "currency": "EUR", "max": "100"})
+                                          "credit": "bank", "currency": "EUR", "max": "100",
+                                          "per": "payment"})
         await switch_user(show, "audit")
         await visit(show, f"#payment/{uid(2)}", "Net")
         assert await show(BUTTONS) == "refund"
@@ -312,7 +313,7 @@ async def refunds_and_releases_follow_legs_holds_and_permissions(run):
         await confirm(show, "Refunded 0.37 EUR")
 
         await ann.call("rule.create", {"id": "large", "debit": "shop", "currency": "EUR",
-                                       "max": "10", "approvers": ["audit"]})
+                                       "max": "10", "per": "payment", "approvers": ["audit"]})
         await visit(show, f"#payment/{uid(6)}", "Net")
         await open_refund(show, "2.00 EUR", "0.60")
         await confirm(show, "0.60 EUR is waiting for approval")

@@ -58,6 +58,7 @@ async def approvers_approve_and_reject_after_a_confirmation(run):
         await ann.call("user.create", user_params(name, role="read", accounts=["*"]))
     await ann.call("user.update", {"id": "bob", "accounts": ["bob"]})
     await ann.call("rule.create", {"id": "large", "debit": "carol", "currency": "EUR", "max": "0",
+                                   "per": "payment",
                                    "approvers": ["bob", "eve", "carol"], "need": 2})
     for number in (2, 3, 4):
         await carol.call("payment.create", payment("carol", "shop", number, id=uid(number),

@@ -208,7 +208,7 @@ async def advancing_expires_holds_approvals_and_keys_and_resets_limits(run):
                                          "fingerprint": hashlib.sha256(KEY.encode()).hexdigest()})
         rule = {"credit": shop, "currency": code, "max": "10"}
         await client.call("rule.create", {**rule, "id": "daily", "debit": bank, "per": "day"})
-        await client.call("rule.create", {**rule, "id": "large", "debit": other,
+        await client.call("rule.create", {**rule, "id": "large", "debit": other, "per": "payment",
                                           "approvers": ["clerk"]})
         pending = payment(other, shop, 11)
         assert (await client.call("payment.create", pending))["status"] == "pending"

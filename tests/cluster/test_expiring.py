@@ -67,7 +67,7 @@ async def what_is_left_expires_once_and_so_does_what_returns(run):
         await node.pay(sale, reserved)
         await node.call("account.update", {"id": "plan", "state": "frozen"})
         await node.call("rule.create", {"id": "none", "debit": "plan", "currency": "EUR",
-                                        "max": "0"})
+                                        "max": "0", "per": "payment"})
         await node.clock(JANUARY)
         assert [sources(one) for one in await expiries(node)] == [[("plan", 60), ("ann", 0)]]
         assert sources(await node.call(CREATE, spend(1))) == [("ann", 1)]

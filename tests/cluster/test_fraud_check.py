@@ -39,7 +39,7 @@ async def watched(run):
             await node.call("account.open", {"id": name, "currency": "EUR"})
         await node.call("user.create", user_params("fraud", role="read"))
         await node.call("rule.create", {"id": "check", "debit": "ann", "currency": "EUR",
-                                        "max": "0", "approvers": ["fraud"]})
+                                        "max": "0", "per": "payment", "approvers": ["fraud"]})
         yield node, node.folder / "blocked.txt"
 
 

@@ -148,7 +148,7 @@ async def at_the_command_line(run):
     eur = cli.currency
     order = fresh("order-")
     cli.run("pay", cli.bank, cli.alice, f"100.00 {eur}")
-    out = cli.run("hold", cli.alice, cli.bank, f"50.00 {eur}", "--for", "7d", "--reference",
+    out = cli.run("reserve", cli.alice, cli.bank, f"50.00 {eur}", "--for", "7d", "--reference",
                   order).stdout
     assert "held: " in out and " 50.00 " in out, out
     assert cli.json("account", "get", cli.alice)["available"] == "5000"
@@ -158,7 +158,7 @@ async def at_the_command_line(run):
     for party, listed in ((cli.alice, True), (cli.bank, True), (cli.alice + "-2", False)):
         assert (order in cli.run("holds", "--account", party).stdout) == listed, party
     assert "no such account" in cli.run("holds", "--account", "nobody", status=REFUSED).stderr
-    out = cli.run("capture", order, f"42.50 {eur}").stdout
+    out = cli.run("capture-amount", order, f"42.50 {eur}").stdout
     assert "captured" in out and " 42.50 " in out, out
     assert cli.posted(cli.alice) == 5750
     assert order not in cli.run("holds").stdout
@@ -170,7 +170,7 @@ async def at_the_command_line(run):
     assert cli.json("payment", "get", rows[5][6])["original"] == rows[1][0]
     refund = new_id()
     for _ in range(2):  # of what was captured; an answer that was lost is asked for again
-        cli.run("refund", order, f"2.50 {eur}", "--id", refund)
+        cli.run("refund-amount", order, f"2.50 {eur}", "--id", refund)
     assert cli.posted(cli.alice) == 6000
     out = cli.run("payment", "get", order).stdout
     followed = [line.split()[1:] for line in out.splitlines()[5:]]
@@ -179,8 +179,8 @@ async def at_the_command_line(run):
     cli.run("pay", cli.alice, cli.bank, f"2.50 {eur}")
     done = cli.run("release", order, status=REFUSED)
     assert "the hold was already captured" in done.stderr, done.stderr
-    hold = cli.json("hold", cli.alice, cli.bank, f"1.00 {eur}", "--for", "30s")["id"]
+    hold = cli.json("reserve", cli.alice, cli.bank, f"1.00 {eur}", "--for", "30s")["id"]
     cli.run("release", hold)
     assert cli.json("account", "get", cli.alice)["available"] == "5750"
-    cli.run("hold", cli.alice, cli.bank, f"1.00 {eur}", "--for", "401d", status=USAGE)
+    cli.run("reserve", cli.alice, cli.bank, f"1.00 {eur}", "--for", "401d", status=USAGE)
     assert "held 50.00" in cli.run("history", cli.alice).stdout

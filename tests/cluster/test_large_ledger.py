@@ -86,6 +86,7 @@ async def a_user_finds_the_payments_that_name_none_of_its_accounts(run):
     till, boss, moved = users.values()
     await ann.call("mandate.create", {"id": "till", "holder": "till", "debit": "carol"})
     await ann.call("rule.create", {"id": "ask", "debit": "carol", "credit": "vault", "max": "9",
+                                   "per": "payment",
                                    "currency": "EUR", "approvers": ["boss"]})
     await others_pay(ann, 2000)
 

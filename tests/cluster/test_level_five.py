@@ -19,9 +19,10 @@ def new_requests(first):
             ("mandate.update", {"id": "ann:payer", "until": FEBRUARY}),
             ("rule.update", {"id": "month", "max": "5000"}),
             ("rule.create", {"id": "new", "debit": "ann", "currency": "EUR", "max": "1",
+                             "per": "payment",
                              "counts_forced": True}),
             ("user.update", {"id": "payer", "may": ["force_pay"]}),
-            ("user.create", {"id": "payer:new", "may": ["expire"]}),
+            ("user.create", {"id": "payer:new", "role": "pay", "may": ["expire"]}),
             ("account.open", credit_params("ann:plan")),
             ("account.update", {"id": "ann", "expires_at": FEBRUARY})]
 

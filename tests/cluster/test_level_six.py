@@ -23,7 +23,7 @@ async def the_new_rules_wait_for_the_raise(run):
         requests = [(CREATE, hold(5, force=True)),
                     (CREATE, follow("raise", first, amount="5", force=True)),
                     ("period.set", {"date_expiries": True}),
-                    ("user.create", {"id": "new", "may": ["rate"]}),
+                    ("user.create", {"id": "new", "role": "pay", "may": ["rate"]}),
                     ("user.update", {"id": "payer", "may": [*OLD_MAY, "rate"]})]
         await node.start("data")
         for method, params in requests:

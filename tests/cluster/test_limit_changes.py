@@ -67,4 +67,5 @@ async def a_demoted_customer_has_no_new_allowance(run):
         assert await left(node, "basic") == 50
         await node.client.refused(
             "rule.create", {"id": "x", "debit": "ann", "currency": "EUR", "max": "1",
+                            "per": "payment",
                             "counts_all_tiers": True}, "missing_field", param="tier")

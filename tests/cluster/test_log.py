@@ -61,7 +61,8 @@ async def the_line_names_what_was_at_fault(run):
     await told("payment.batch", {"mode": "independent", "items": [one]}, one,
                " refused=1 refusal=amount_invalid ", at_fault)
     # What is in no ledger goes before what is.
-    await client.call("session.login", {"key": new_user(cluster, fresh("u"), "--accounts", shop)})
+    await client.call("session.login", {"key": new_user(cluster, fresh("u"), "--role", "pay",
+                                                        "--accounts", shop)})
     one = payment(poor, bank, 1)
     await told("payment.batch", {"mode": "independent", "items": [payment(shop, bank, 999), one]},
                one, " refused=2 refusal=not_allowed ", at_fault)

@@ -2,7 +2,6 @@
 import asyncio
 import json
 import pathlib
-import re
 import time
 
 import websockets
@@ -17,6 +16,7 @@ from harness import case
 from restricted_users import pushed_until
 
 DAILY = ("--debit", "carol", "--credit", "shop:*", "--max", "50.00 EUR", "--per", "day")
+UNLIMITED = ("--max", "unlimited")
 
 
 def tool_as(cluster, key, *words, status=0):
@@ -52,22 +52,24 @@ async def ids(client, kind, **params):
 async def a_till_only_takes_payments(run):
     cluster = await run.started(nodes=1)
     town(cluster)
-    early, gone = (give(cluster, "early", "--debit", "*", "--id", f"early:{number}")["id"]
+    early, gone = (give(cluster, "early", "--debit", "*", *UNLIMITED, "--id", f"early:{number}")["id"]
                    for number in range(2))
     pay_tool(cluster, "mandate", "end", gone)
     said = close(cluster)
     assert early in said and gone not in said, said
-    for wrong, status in ((("--debit", "shop*"), REFUSED), (("--credit", "shop:1"), USAGE),
-                          (("--debit", "carol", "--max", "1.001 EUR"), USAGE)):
+    for wrong, status in ((("--debit", "shop*", *UNLIMITED), REFUSED),
+                          (("--credit", "shop:1", *UNLIMITED), USAGE),
+                          (("--debit", "carol", "--max", "1.001 EUR", "--per", "day"), USAGE)):
         pay_tool(cluster, "mandate", "create", "till", *wrong, status=status)
     key = pay_tool(cluster, "mandate", "create", "till", "--debit", "customer:*", "--credit",
-                   "shop:1").stdout.strip()
+                   "shop:1", "--max", "unlimited").stdout.strip()
     assert "till" not in close(cluster)
     paid = tool_as(cluster, key, "pay", "customer:7", "shop:1", "19.99 EUR").stdout
     assert "posted" in paid and "available" not in paid, paid
     for words in (("pay", "shop:1", "customer:7", "1 EUR"), ("pay", "customer:7", "bank", "1 EUR"),
                   ("pay", "carol", "shop:1", "1 EUR"), ("account", "open", "till", "EUR"),
-                  ("mandate", "create", "till", "--debit", "carol"), ("mandate", "end", early)):
+                  ("mandate", "create", "till", "--debit", "carol", "--max", "unlimited"),
+                  ("mandate", "end", early)):
         assert "not_allowed" in tool_as(cluster, key, *words, status=REFUSED).stderr, words
 
 
@@ -75,12 +77,14 @@ async def a_till_only_takes_payments(run):
 async def a_customer_lends_and_it_stops_with_her(run):
     cluster = await run.started(nodes=1)
     town(cluster)
-    carol, friend = new_user(cluster, "carol"), new_user(cluster, "friend")
+    carol, friend = new_user(cluster, "carol", "--role", "pay"), new_user(cluster, "friend",
+                                                                          "--role", "pay")
     bot = tool_as(cluster, carol, "mandate", "create", "carol:bot", *DAILY).stdout.strip()
     lent = tool_as(cluster, carol, "mandate", "create", "friend", *DAILY, "--for", "1h").stdout
     assert "carol:" in lent and "plk1_" not in lent, lent
     tool_as(cluster, carol, "mandate", "create", "till", *DAILY, status=REFUSED)
-    tool_as(cluster, carol, "mandate", "create", "carol:bot", "--debit", "bank", status=REFUSED)
+    tool_as(cluster, carol, "mandate", "create", "carol:bot", "--debit", "bank", "--max",
+            "unlimited", status=REFUSED)
     for key in (bot, friend):
         tool_as(cluster, key, "pay", "carol", "shop:1", "38.00 EUR")
     assert "50.00" in tool_as(cluster, bot, "mandate", "list").stdout
@@ -93,11 +97,13 @@ async def a_customer_lends_and_it_stops_with_her(run):
 async def a_name_taken_beforehand_gets_no_power_unasked(run):
     cluster = await run.started(nodes=1)
     town(cluster)
-    tool_as(cluster, new_user(cluster, "shop"), "user", "create", "shop:refunds", "--role", "read")
+    tool_as(cluster, new_user(cluster, "shop", "--role", "pay"), "user", "create", "shop:refunds",
+            "--role", "read")
     admin = await run.client(cluster)
     assert [one.get("maker") for one in (await admin.call("user.list"))["users"]] == [None, "shop"]
-    for words in (("mandate", "create", "shop:refunds", "--debit", "bank"),
-                  ("rule", "create", "big", *DAILY, "--approvers", "shop,shop:refunds")):
+    for words in (("mandate", "create", "shop:refunds", "--debit", "bank", "--max", "unlimited"),
+                  ("rule", "create", "big", *DAILY, "--approvers", "shop,shop:refunds", "--need",
+                   "1")):
         for more in ((), ("--maker", "carol")):
             assert "--maker shop" in pay_tool(cluster, *words, *more, status=USAGE).stderr
         assert await ids(admin, words[0]) == []
@@ -108,10 +114,10 @@ async def a_name_taken_beforehand_gets_no_power_unasked(run):
 async def who_approves_a_refund_is_not_shown_the_original(run):
     cluster = await run.started(nodes=1)
     town(cluster)
-    anna, carol = [await client_as(run, cluster, new_user(cluster, name))
+    anna, carol = [await client_as(run, cluster, new_user(cluster, name, "--role", "pay"))
                    for name in ("anna", "carol")]
-    pay_tool(cluster, "rule", "create", "each", "--debit", "shop:1", "--max", "0 EUR",
-             "--approvers", "anna")
+    pay_tool(cluster, "rule", "create", "each", "--debit", "shop:1", "--max", "0 EUR", "--per",
+             "payment", "--approvers", "anna")
     paid = await carol.call("payment.create", payment("carol", "shop:1", 9, reference="secret"))
     refund = {"id": new_id()}
     await (await run.client(cluster)).call("payment.create", {**refund, "refund": paid["id"]})
@@ -125,13 +131,15 @@ async def who_approves_a_refund_is_not_shown_the_original(run):
 async def each_sees_what_concerns_him(run):
     cluster = await run.started(nodes=1)
     town(cluster)
-    keys = {user: new_user(cluster, user) for user in ("carol", "customer:7", "anna")}
+    keys = {user: new_user(cluster, user, "--role", "pay") for user in ("carol", "customer:7",
+                                                                        "anna")}
     keys["audit"] = new_user(cluster, "audit", "--role", "read", "--accounts", "*")
     keys["bot"] = give(cluster, "bot", "--id", "daily", *DAILY)["key"]
     keys["till"] = give(cluster, "till", "--id", "take", "--debit", "customer:*")["key"]
     pay_tool(cluster, "call", "mandate.create", json.dumps(
         {"id": "past", "holder": "bot", "debit": "carol", "until": "2020-01-01T00:00:00Z"}))
-    pay_tool(cluster, "rule", "create", "cap", "--debit", "customer:*", "--max", "9.00 EUR")
+    pay_tool(cluster, "rule", "create", "cap", "--debit", "customer:*", "--max", "9.00 EUR",
+             "--per", "payment")
     pay_tool(cluster, "rule", "create", "big", *DAILY, "--approvers", "anna,audit", "--need", "2",
              "--within", "3h")
     assert "waits 3 hours for 2 of anna audit" in pay_tool(cluster, "rule", "list").stdout
@@ -153,7 +161,8 @@ async def a_follower_is_told_of_a_rule_that_is_not_written_yet(run):
     await follower.call("account.list")  # now the file has the accounts
     await follower.call("event.subscribe", {"types": ["payment.refused"]})
     _, reply = await asyncio.gather(
-        client.call("rule.create", {"id": "none", "debit": "*", "currency": "EUR", "max": "0"}),
+        client.call("rule.create", {"id": "none", "debit": "*", "currency": "EUR", "max": "0",
+                                    "per": "payment"}),
         client.reply("payment.create", payment("carol", "shop:1", 1)))
     (event,) = await pushed_until(follower, reply["error"]["data"]["seq"])
     assert event["error"]["data"]["rule"] == "none", event
@@ -221,7 +230,7 @@ async def a_second_clerk_does_not_pay_a_file_again(run):
 async def a_command_that_is_run_twice_leaves_no_twin(run):
     cluster = await run.started(nodes=1)
     town(cluster)
-    for words in (DAILY, DAILY[:-2], ("--debit", "customer:*")):
+    for words in (DAILY, (*DAILY[:-1], "payment"), ("--debit", "customer:*", *UNLIMITED)):
         first = give(cluster, "bot", *words)["id"]
         again = pay_tool(cluster, "mandate", "create", "bot", *words, status=USAGE)
         assert first in again.stderr and again.stdout == "", again
@@ -248,29 +257,19 @@ async def what_binds_nothing_is_not_called_done(run):
         assert "choose a new id" in pay_tool(cluster, *words, status=1).stderr
     pay_tool(cluster, "mandate", "create", "bot", *DAILY, "--until", "2020-01-01T00:00:00Z",
              status=2)
-    pay_tool(cluster, "user", "create", "app", "--accounts", "customer:*")
+    pay_tool(cluster, "user", "create", "app", "--role", "pay", "--accounts", "customer:*")
     pay_tool(cluster, "user", "create", "olga", "--role", "operate")
     for words, note in (
             (("rule", "create", "a", "--debit", "customer", *limit), "'customer' currently"),
             (("rule", "create", "b", "--debit", "carol", "--credit", "shops:*", *limit),
              "'shops:*' currently matches no account"),
-            (("rule", "create", "c", "--debit", "carol", "--max", "5.00 USD"), "no account in USD"),
-            (("rule", "create", "d", "--debit", "customer:7", *limit, "--approvers", "olga,app"),
-             "note: app also pays from these accounts"),
+            (("rule", "create", "c", "--debit", "carol", "--max", "5.00 USD", "--per", "payment"),
+             "no account in USD"),
+            (("rule", "create", "d", "--debit", "customer:7", *limit, "--approvers", "olga,app",
+              "--need", "1"), "note: app also pays from these accounts"),
             (("mandate", "create", "app", "--debit", "customer:7", *limit), "can already pay"),
             (("mandate", "create", "olga", *DAILY), "cannot pay")):
         said = pay_tool(cluster, *words).stderr
         assert note in said and said.count("note:") == 1, (words, said)
     said = pay_tool(cluster, "mandate", "create", "app", *DAILY).stderr
     assert "note" not in said and "warning" not in said, said
-    for name, more, missing in (("any", (), "--max"), ("each", ("--max", "1.00 EUR"), "--per")):
-        said = pay_tool(cluster, "mandate", "create", name, "--debit", "carol", *more).stderr
-        assert f"warning: without {missing}, this mandate limits no sum" in said, said
-    for number, (noun, more, missing) in enumerate((
-            ("user", ("--accounts", "*"), ["--role"]), ("user", ("--role", "pay"), []),
-            ("rule", ("--approvers", "olga,app"), ["--per", "--need"]),
-            ("rule", ("--approvers", "olga", "--per", "payment"), []),
-            ("rule", ("--approvers", "olga,app", "--per", "day", "--need", "1"), []))):
-        terms = ("--debit", "carol", "--max", "1.00 EUR") if noun == "rule" else ()
-        said = pay_tool(cluster, noun, "create", f"omits{number}", *terms, *more).stderr
-        assert re.findall(r"warning: without (--\w+)", said) == missing, said

@@ -21,14 +21,14 @@ CONFIG_STATUS = 78
 async def what_a_cluster_lost_comes_back_once(run):
     cluster, book, account = await filled(run, 20)
     client = await run.client(cluster)
-    await client.call("user.create", {"id": "bot"})
+    await client.call("user.create", {"id": "bot", "role": "pay"})
     await book.customer(client)
     client, then = await copied(run, cluster)
     late = await book.customer(client, 7)  # an account and a payment
     await client.call("account.update", {"id": late, "state": "frozen"})
     await client.call("account.update", {"id": late, "state": "open"})
     await client.call("mandate.create", {"id": "daily", "holder": "bot", "debit": late})
-    await client.call("user.create", {"id": "later"})
+    await client.call("user.create", {"id": "later", "role": "pay"})
     refused = payment(late, account, 100)
     await client.refused("payment.create", refused, "insufficient_funds")
     many = [payment(book.bank, account, 1) for _ in range(10)]

@@ -91,6 +91,7 @@ async def below_level_4_a_warning_says_that_retries_need_the_upgrade(run):
 
 async def raised_hold(node):
     await node.call("rule.create", {"id": "basic", "debit": "ann", "currency": "EUR", "max": "150",
+                                    "per": "payment",
                                     "tier": ""})
     await node.mark()
     await node.call("account.update", {"id": "ann", "tier": "gold"})
@@ -407,6 +408,7 @@ SOON = START.replace("12:00", "12:10")
 
 async def needs_eve(node, debit):
     await node.call("rule.create", {"id": debit, "debit": debit, "currency": "EUR", "max": "50",
+                                    "per": "payment",
                                     "approvers": ["eve"]})
 
 

@@ -82,7 +82,7 @@ async def history(run):
     closed, raised = await book.customer(client), await book.customer(client)
     lowered = await book.customer(client, overdraft="50")
     for user in ("anna", "ben"):
-        await client.call("user.create", {"id": user})
+        await client.call("user.create", {"id": user, "role": "pay"})
     await loss.update(thawed, state="frozen")
     await loss.rule("freed", freed, 10, "total")
     await loss.rule("counted", counted, 10, "total")

@@ -55,7 +55,7 @@ async def a_lost_pending_refund_causes_no_split(run):
     async with december(run) as node:
         await node.call("user.create", user_params("checker"))
         await node.call("rule.create", {"id": "large", "debit": "shop", "currency": "EUR",
-                                        "max": "50", "approvers": ["checker"]})
+                                        "max": "50", "per": "payment", "approvers": ["checker"]})
         hold = payment("ann", "shop", 300, hold_seconds=600)
         await node.pay(hold, kept := follow("capture", hold, amount="100", keep=True))
         await node.mark()

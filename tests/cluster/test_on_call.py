@@ -31,7 +31,7 @@ async def problem(cluster, number, code, present=True):
 async def the_busiest_clients_are_shown_to_operators(run):
     cluster = await run.started(nodes=1)
     close(cluster)
-    keys = {"shop": new_user(cluster, "shop", "--accounts", "shop:*"),
+    keys = {"shop": new_user(cluster, "shop", "--role", "pay", "--accounts", "shop:*"),
             "slow": new_user(cluster, "slow", "--role", "read", "--accounts", "*", "--rate", "1"),
             "olga": new_user(cluster, "olga", "--role", "operate")}
     keys["shop:ann"] = pay_tool(cluster, "user", "create", "shop:ann", "--role", "read",
@@ -84,7 +84,8 @@ async def searches_that_mostly_waited_can_be_retried(run):
         await client.call("payment.batch", {"mode": "independent", "results": "refused", "items": [
             {"id": new_id(), "debit": book.bank, "credit": account, "amount": "1",
              "reference": f"order-{batch}-{number}"} for number in range(1000)]})
-    await client.call("session.login", {"key": new_user(cluster, "eve", "--accounts", "eve:*")})
+    await client.call("session.login", {"key": new_user(cluster, "eve", "--role", "pay",
+                                                        "--accounts", "eve:*")})
     replies = await asyncio.gather(*(
         client.reply("payment.list", {"reference_prefix": "order-"}, 60) for _ in range(500)))
     errors = [reply["error"]["data"] for reply in replies if "error" in reply]

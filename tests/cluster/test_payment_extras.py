@@ -194,8 +194,8 @@ async def conditions_guard_a_payment(run):
                                                  {"account": shop, "max": "500"}])
     await client.call(CREATE, good)
     assert (await client.call(CREATE, good))["replayed"]
-    await client.refused(CREATE, {**good, "conditions": None}, "idempotency_mismatch",
-                         param="conditions")
+    del good["conditions"]
+    await client.refused(CREATE, good, "idempotency_mismatch", param="conditions")
 
 
 @case()
@@ -256,6 +256,7 @@ async def users_keep_to_their_rights_and_their_sight(run):
     await shop.refused(CREATE, probe, "original_differs")
     assert amounts(await shop.call("payment.get", {"id": probe["id"]})) == [5000]
     await ann.call("rule.create", {"id": "ask", "debit": "carol", "currency": "EUR", "max": "10",
+                                   "per": "payment",
                                    "approvers": ["ann"]})
     waiting = payment("carol", "shop", 5000, up_to=True,
                       conditions=[{"account": "carol", "max": "0"}])
@@ -304,18 +305,18 @@ async def the_command_line_has_all_of_it(run):
     sale = cli.json("pay", alice, shop, money("90.01"), "--split", f"{fees}=9.5%",
                     "--split", f"{cli.bank}=1.60", "--split", f"{fees}=0.0001%")
     assert amounts(cli.json("payment", "get", sale["id"])) == [7986, 855, 160]
-    assert amounts(cli.json("refund", sale["id"], money(45))) == [3993, 427, 80]
-    hold = cli.json("hold", alice, shop, money(100))["id"]
-    cli.run("capture", hold, money(30), "--keep")
-    assert "expires at" in cli.run("raise", hold, money(5), "--for", "9d").stdout
-    extended = cli.run("raise", hold, "--for", "10d").stdout
+    assert amounts(cli.json("refund-amount", sale["id"], money(45))) == [3993, 427, 80]
+    hold = cli.json("reserve", alice, shop, money(100))["id"]
+    cli.run("capture-amount", hold, money(30), "--keep")
+    assert "expires at" in cli.run("reserve-more", hold, money(5), "--for", "9d").stdout
+    extended = cli.run("reserve-more", hold, "--for", "10d").stdout
     assert "extended" in extended and "0.00" not in extended.split("UTC")[1], extended
     assert "extended" in cli.run("history", alice, "--limit", "1").stdout
-    assert "use a new id" in cli.run("raise", hold, money(9999), status=REFUSED).stderr
+    assert "use a new id" in cli.run("reserve-more", hold, money(9999), status=REFUSED).stderr
     assert " 75.00 " in cli.run("holds", "--account", alice).stdout
-    cli.run("refund", hold, money(1))
-    cli.run("capture", hold)
-    assert "in parts" in cli.run("refund", hold, status=USAGE).stderr
+    cli.run("refund-amount", hold, money(1))
+    cli.run("capture-all", hold)
+    assert "in parts" in cli.run("refund-all", hold, status=USAGE).stderr
     cli.run("pay", alice, shop, money(1), "--if-min", f"{alice}=50.00", status=REFUSED)
     swept = cli.run("pay", alice, shop, money(999), "--up-to", "--if-min", f"{alice}=-1",
                     "--if-max", f"{alice}=0")

@@ -132,7 +132,7 @@ async def a_cluster_of_one_has_no_spare_and_no_problem(run):
 @case(60)
 async def users_of_an_open_cluster_are_a_notice(run):
     cluster = await run.started(nodes=1)
-    new_user(cluster, "app", "--accounts", "shop")
+    new_user(cluster, "app", "--role", "pay", "--accounts", "shop")
     status = await expect(cluster, 1, "Payments run", ("not_closed", 0))
     assert not status["closed"] and status["problems"][0]["severity"] == "notice", status
     close(cluster)

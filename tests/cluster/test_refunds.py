@@ -41,31 +41,31 @@ async def at_the_command_line(run):
     cli = Cli(await run.common()).setup()
     eur = cli.currency
     paid = cli.json("pay", cli.bank, cli.alice, f"10.00 {eur}")["id"]
-    out = cli.run("refund", paid, f"2.50 {eur}").stdout
+    out = cli.run("refund-amount", paid, f"2.50 {eur}").stdout
     assert "refunded" in out and " 2.50 " in out, out
-    done = cli.run("refund", paid, f"8.00 {eur}", status=REFUSED)
+    done = cli.run("refund-amount", paid, f"8.00 {eur}", status=REFUSED)
     assert f"7.50 {eur} is left of the payment, 8.00 {eur} needed" in done.stderr, done.stderr
     other = Cli(cli.cluster).setup()
-    done = cli.run("refund", paid, f"1.00 {other.currency}", status=USAGE)
+    done = cli.run("refund-amount", paid, f"1.00 {other.currency}", status=USAGE)
     assert f"the payment is in {eur}" in done.stderr, done.stderr
-    rest = cli.json("refund", paid, "--metadata", '{"ticket":7}')["id"]
+    rest = cli.json("refund-all", paid, "--metadata", '{"ticket":7}')["id"]
     assert cli.json("payment", "get", rest)["metadata"] == {"ticket": 7}
     assert cli.posted(cli.alice) == 0
-    cli.run("refund", paid, status=REFUSED)
+    cli.run("refund-all", paid, status=REFUSED)
     order = fresh("order-")
     cli.run("pay", cli.bank, cli.alice, f"5.00 {eur}", "--reference", order)
-    cli.run("refund", order, f"1.00 {eur}")
+    cli.run("refund-amount", order, f"1.00 {eur}")
     assert cli.posted(cli.alice) == 400
-    cli.run("refund", fresh("order-"), status=REFUSED)
+    cli.run("refund-all", fresh("order-"), status=REFUSED)
     order = new_id()  # of a shop whose orders have such names
     cli.run("pay", cli.bank, cli.alice, f"5.00 {eur}", "--reference", order)
-    cli.run("refund", order, f"2.00 {eur}")
+    cli.run("refund-amount", order, f"2.00 {eur}")
     assert cli.posted(cli.alice) == 700
-    cli.run("refund", new_id(), status=REFUSED)
+    cli.run("refund-all", new_id(), status=REFUSED)
     exchange = cli.json("call", "payment.create", json.dumps({"id": new_id(), "legs": [
         {"debit": cli.bank, "credit": cli.alice, "amount": "100"},
         {"debit": other.bank, "credit": other.alice, "amount": "100"}]}))["id"]
-    done = cli.run("refund", exchange, f"1.00 {eur}", status=USAGE)
+    done = cli.run("refund-amount", exchange, f"1.00 {eur}", status=USAGE)
     assert "the payment has 2 legs" in done.stderr, done.stderr
-    cli.run("refund", exchange)
+    cli.run("refund-all", exchange)
     assert (cli.posted(cli.alice), other.posted(other.alice)) == (700, 0)

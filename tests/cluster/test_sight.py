@@ -38,10 +38,11 @@ async def secrets(run, cluster, ann, world):
     await client.call("mandate.create", {"id": "till", "holder": "carol", "debit": "shop"})
     await client.call("mandate.create", {"id": vault, "holder": boss, "debit": "shop"})
     await client.call("rule.create", {"id": boss, "debit": "bank", "currency": "EUR",
-                                      "max": str(1000 + more)})
+                                      "max": str(1000 + more), "per": "payment"})
     await client.refused("payment.create", payment("bank", "carol", 9999, id=uid(18)))
     for credit, approver, number in ((vault, boss, 8 + more), ("shop", "carol", 9)):
         await client.call("rule.create", {"id": f"ask:{approver}", "debit": "bank", "max": "9",
+                                          "per": "payment",
                                           "currency": "EUR", "credit": credit,
                                           "approvers": [approver]})
         await client.call("payment.create", payment("bank", credit, 10, id=uid(number)))
@@ -221,7 +222,8 @@ async def the_command_line_serves_her(run):
     assert "9.00" in tool_as(cluster, "carol", "pay", "carol", "shop", "1.00 EUR", "--id", uid(2))
     for arguments in (["batch", batch_file(cluster, 2), "--name", "two"], ["account", "list"],
                       ["statement", "carol"], ["history", "carol"], ["currency", "list"],
-                      ["payment", "get", uid(2)], ["refund", uid(1), "0.98 EUR"], ["events"],
+                      ["payment", "get", uid(2)], ["refund-amount", uid(1), "0.98 EUR"],
+                      ["events"],
                       ["user", "create", "carol:page", "--role", "read", "--for", "1h"]):
         tool_as(cluster, "carol", *arguments)
     assert "read all accounts" in tool_as(cluster, "carol", "status", status=REFUSED)
@@ -230,7 +232,8 @@ async def the_command_line_serves_her(run):
         "user.created", "key.created"], lines
     made = tool_as(cluster, "ann", "events", "--type", "user.created").splitlines()
     assert {event["id"]: event["role"] for event in map(json.loads, made)}["carol"] == "pay"
-    assert "role read" in tool_as(cluster, "carol", "user", "create", "x", status=REFUSED)
+    assert "role read" in tool_as(cluster, "carol", "user", "create", "x", "--role", "pay",
+                                  status=REFUSED)
     tool_as(cluster, "carol", "key", "create", "carol:page")
     ended = tool_as(cluster, "carol", "key", "end", "carol:page", "1")
     assert ended.splitlines()[2].split()[-3:] == ["1/s", "2", "carol"], ended

@@ -57,6 +57,7 @@ async def the_real_request_then_does_what_was_predicted(run):
     await ann.call("rule.create", {"id": "cap", "debit": "shop", "currency": "EUR", "max": "3000",
                                    "per": "total"})
     await ann.call("rule.create", {"id": "big", "debit": "carol", "currency": "EUR", "max": "200",
+                                   "per": "payment",
                                    "approvers": ["carol"]})
     draw, numbers, seen = random.Random(5), itertools.count(2), set()
     for _ in range(200):
@@ -123,6 +124,7 @@ async def it_leaves_no_trace_and_tests_no_hidden_balance(run):
 async def dry_run_exits_as_the_real_command_would(run):
     cluster, ann, _ = await town(run)
     await ann.call("rule.create", {"id": "big", "debit": "bank", "currency": "EUR", "max": "5000",
+                                   "per": "payment",
                                    "approvers": ["carol"]})
     await ann.call("payment.create", payment("carol", "shop", 100, id=uid(2), hold_seconds=999))
 

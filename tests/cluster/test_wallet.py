@@ -110,7 +110,8 @@ async def the_command_line_has_all_options(run):
 
     def money(amount):
         return f"{amount} {cli.currency}"
-    assert cli.json("user", "create", user, "--may", "freeze,close")["may"] == ["close", "freeze"]
+    assert cli.json("user", "create", user, "--role", "pay", "--may",
+                    "freeze,close")["may"] == ["close", "freeze"]
     assert "pay+tier" in cli.run("user", "update", user, "--may", "tier").stdout
     assert "may" not in cli.json("user", "update", user, "--may", "")
     cli.run("user", "update", user, "--may", "all", status=USAGE)
@@ -125,15 +126,16 @@ async def the_command_line_has_all_options(run):
     assert cli.run("account", "update", alice, "--tier", "gold").stderr == ""
     late = cli.json("pay", cli.bank, alice, money(200), "--effective-at", "2025-12-31")["id"]
     assert "effective at: 2025-12-31T00:00:00 UTC" in cli.run("payment", "get", late).stdout
-    hold = cli.json("hold", alice, cli.bank, money(120))["id"]
+    hold = cli.json("reserve", alice, cli.bank, money(120))["id"]
     for more in ((), ("--all-captures",), (money(5), "--all-captures")):
-        assert "has not been captured" in cli.run("refund", hold, *more, status=REFUSED).stderr
-    cli.run("capture", hold, money(70), "--keep")
-    cli.run("capture", hold, money(30))
+        assert "has not been captured" in cli.run("refund-amount", hold, *more,
+                                                  status=REFUSED).stderr
+    cli.run("capture-amount", hold, money(70), "--keep")
+    cli.run("capture-amount", hold, money(30))
     assert " 50.00 " in cli.run("rule", "list", "--account", alice).stdout
     cli.run("rule", "list", "--account", fresh("nobody"), status=REFUSED)
-    assert "--all-captures" in cli.run("refund", hold, money(80), status=USAGE).stderr
-    cli.run("refund", hold, money(80), "--all-captures")
+    assert "--all-captures" in cli.run("refund-amount", hold, money(80), status=USAGE).stderr
+    cli.run("refund-amount", hold, money(80), "--all-captures")
     assert cli.posted(alice) == 18000
     cli.run("account", "update", alice, "--tier", "")
     assert rule not in cli.run("rule", "list", "--account", alice).stdout

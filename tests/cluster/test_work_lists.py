@@ -88,6 +88,7 @@ async def pending_payments_are_listed_and_checked_past_hidden_ones(run):
     cluster, client = await reading(run)
     for debit, approver in (("careless:*", "owner"), ("reader:*", "reader")):
         costly.call(cluster, "rule.create", id=approver, debit=debit, currency="EUR", max="0",
+                    per="payment",
                     approvers=[approver])
     ids = scatter(cluster, lambda _: wide(), lambda _: payment("reader:1", "shop", 1))
     await check_callers(cluster, client, "waiting", "pending", ids)

@@ -42,7 +42,8 @@ class Load(Base):
         self.newest_key = collections.defaultdict(lambda: 1)
 
     def setup(self):
-        users = [*({"id": app} for app in APPS), {"id": "clerk", "accounts": ["seller"]},
+        users = [*({"id": app, "role": "pay"} for app in APPS),
+                 {"id": "clerk", "role": "pay", "accounts": ["seller"]},
                  *({"id": user, "role": "read"} for user in (*AGENTS, "anna", "ben"))]
         mandates = [self._limits("mandate", agent, holder=agent, debit="owner:*", credit="shop")
                     for agent in AGENTS]
