@@ -1,9 +1,11 @@
 /*
  * erase: finds records with event.list and erases their metadata. An approval that is logged during
  * the search copies the text again, so the search goes on until a last page has nothing to erase.
+ * It fails if it knows of a record that keeps metadata of the same order or account.
  */
 #include "base/system/clock.h"
 #include "cli/commands/erase/erase_legless.h"
+#include "cli/commands/erase/erase_order.h"
 #include "cli/commands/erase/erase_related.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/point.h"
@@ -11,46 +13,49 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { CURSOR_BYTES_MAX = 64, SELECTED_BYTES_MAX = 1024 * 1024 * 1024 };
-
-struct record_found {
-    int64_t seq;
-    char time[TIME_TEXT_BYTES];
-    char type[COMMAND_NAME_BYTES];
-    char id[ACCOUNT_ID_BYTES_MAX + 1];      /* of the payment or account */
-    char account[ACCOUNT_ID_BYTES_MAX + 1]; /* whose metadata it sets; "": a payment's */
-};
+enum { REMAINS_SHOWN_MAX = 20 }; /* further records that --related erases are only counted */
 
 struct search {
     char account[ACCOUNT_ID_BYTES_MAX + 1]; /* a pattern; "": any */
+    char absent[ACCOUNT_ID_BYTES_MAX + 1];  /* an id in that pattern that no account has */
     char payment[UUID_TEXT_BYTES];          /* "": any */
     uint64_t after_seq, last_seq;
-    char cursor[CURSOR_BYTES_MAX];
+    char cursor[ERASE_CURSOR_BYTES];
     bool end;
     bool keeps_current; /* the metadata that an open account has now */
     uint64_t matched;   /* records, with metadata or without */
-    uint64_t found, erased, not_erasable;
+    uint64_t found;
+    struct erase_counts counts;
     uint32_t count; /* of the current page */
-    struct record_found page[LIST_ITEMS_MAX];
-    struct legless legless; /* only for --account and the related records */
-    struct related related;
+    struct erase_record page[LIST_ITEMS_MAX];
+    struct order order;     /* only for --payment */
+    size_t order_at;        /* the first of its records that was on no page yet */
+    struct legless legless; /* only for --account */
+    struct related related; /* the same */
     bool is_wide;           /* it searches for the related records */
     struct buffer selected; /* the seqs that it found before that */
 };
 
-static void text_copy(char *to, size_t size, struct text text)
-{
-    (void)snprintf(to, size, "%.*s", (int)text.size, text.data);
-}
-
 /* ---- what to search for --------------------------------------------------------------------- */
 
-/* A payment that needed approval has several records, which all name its first account. */
+/* Writes --to, and closes the params of event.list. */
+static enum client_exit events_ask(struct console *console, struct json_writer *writer,
+                                   struct reply *reply)
+{
+    if (args_has(&console->args, "--to")) {
+        json_field_boolean(writer, "final", true); /* a mistyped year must not mean "now" */
+    }
+    const enum client_exit end = point_option(console, writer, "--to", "to");
+    json_object_close(writer);
+    return end == CLIENT_DONE ? console_call(console, "event.list", reply) : end;
+}
+
+/* A payment that needed approval has several records. Earlier ones with its id were aborted. */
 static enum client_exit payment_select(struct console *console, const char *name,
                                        struct search *search)
 {
     struct reply reply;
-    const enum client_exit end = payment_look(console, name, &reply);
+    enum client_exit end = payment_look(console, name, &reply);
     if (end != CLIENT_DONE) {
         return end;
     }
@@ -58,12 +63,53 @@ static enum client_exit payment_select(struct console *console, const char *name
     const uint64_t first = (uint64_t)member_integer(reply.result, "pending_seq");
     text_copy(search->payment, sizeof(search->payment), member_text(reply.result, "id"));
     search->after_seq = (first != 0 ? first : seq) - 1;
-    search->last_seq = payment_pending(reply.result) ? SEQ_MAX : seq;
-    if (first != 0) {
-        text_copy(search->account, sizeof(search->account),
-                  member_text(value_first(member(reply.result, "legs")), "debit"));
+    end = order_open(&search->order, console, reply.result);
+    if (end != CLIENT_DONE || !args_has(&console->args, "--to")) {
+        return end;
     }
-    return related_to_payment(console, &search->related, reply.result);
+    struct json_writer writer = console_params(console);
+    json_field_string(&writer, "order", "newest");
+    json_field_unsigned(&writer, "limit", 1);
+    end = events_ask(console, &writer, &reply);
+    if (end == CLIENT_DONE) {
+        const struct value *last = value_first(member(reply.result, "events"));
+        search->last_seq = (uint64_t)member_integer(last, "seq");
+    }
+    return end;
+}
+
+/* Refusals can name an id that no account has, but `customer` must not stand for `customer:*`. */
+static enum client_exit accounts_select(struct console *console, const char *patterns,
+                                        struct search *search)
+{
+    for (const char *at = patterns; *at != '\0'; at += strspn(at, ",")) {
+        const struct text id = {at, strcspn(at, ",")};
+        struct reply reply;
+        at += id.size;
+        if (!account_id_valid(id)) {
+            continue;
+        }
+        console_param(console, "id", id);
+        const enum client_exit end = console_find(console, "account.get", &reply);
+        if (end != CLIENT_DONE) {
+            return end;
+        }
+        if (reply.result == NULL) {
+            text_copy(search->absent, sizeof(search->absent), id);
+        }
+    }
+    text_copy(search->account, sizeof(search->account), text_of(patterns));
+    related_to_accounts(&search->related, patterns);
+    return legless_read(console, &search->legless);
+}
+
+static enum client_exit absent_fail(struct console *console, const struct search *search)
+{
+    (void)console_fail(console,
+                       "there is no account %s. To erase every account under it, write "
+                       "--account '%s:*'",
+                       search->absent, search->absent);
+    return CLIENT_REFUSED;
 }
 
 static enum client_exit seq_select(struct console *console, struct search *search)
@@ -101,9 +147,7 @@ static enum client_exit search_select(struct console *console, struct search *se
     search->last_seq = SEQ_MAX;
     search->keeps_current = given == 0;
     if (account != NULL && strcmp(account, "*") != 0) {
-        text_copy(search->account, sizeof(search->account), text_of(account));
-        related_to_accounts(&search->related, account);
-        return legless_read(console, &search->legless);
+        return accounts_select(console, account, search);
     }
     return payment != NULL           ? payment_select(console, payment, search)
            : args_has(args, "--seq") ? seq_select(console, search)
@@ -116,15 +160,11 @@ static bool can_widen(const struct search *search)
 }
 
 /* Starts the search again, with the related records. */
-static enum client_exit search_widen(struct console *console, struct search *search)
+static void search_widen(struct search *search)
 {
     search->is_wide = true;
-    search->payment[0] = search->cursor[0] = '\0';
-    search->after_seq = 0;
-    search->last_seq = SEQ_MAX;
+    search->cursor[0] = '\0';
     search->end = false;
-    return args_has(&console->args, "--payment") ? legless_read(console, &search->legless)
-                                                 : CLIENT_DONE;
 }
 
 /* ---- searching ------------------------------------------------------------------------------ */
@@ -139,49 +179,27 @@ static bool search_goes_on(struct search *search)
     return !search->end;
 }
 
+static void record_take(struct search *search, const struct erase_record *record)
+{
+    search->matched++;
+    if (record->has_metadata && search->count < LIST_ITEMS_MAX) {
+        search->page[search->count++] = *record;
+    }
+}
+
 static void event_take(struct search *search, const struct value *event)
 {
-    const int64_t seq = member_integer(event, "seq");
-    const struct text type = member_text(event, "type");
-    const bool is_payment = member(event, "legs") != NULL;
-    search->end = search->end || (uint64_t)seq >= search->last_seq;
-    if ((uint64_t)seq > search->last_seq ||
+    const struct erase_record record = erase_record_of(event);
+    search->end = search->end || (uint64_t)record.seq >= search->last_seq;
+    if ((uint64_t)record.seq > search->last_seq ||
         (search->is_wide ? !related_takes(&search->related, event)
-                         : related_is_foreign(search->account, event)) ||
-        (search->payment[0] != '\0' &&
-         !(is_payment && text_equal(member_text(event, "id"), text_of(search->payment))))) {
+                         : related_is_foreign(search->account, event))) {
         return;
     }
-    search->matched++;
-    if (is_payment) {
-        legless_match(&search->legless, member_text(event, "id"));
+    if (record.is_payment) {
+        legless_match(&search->legless, text_of(record.id));
     }
-    if (member(event, "metadata") != NULL && search->count < LIST_ITEMS_MAX) {
-        struct record_found *record = &search->page[search->count++];
-        record->seq = seq;
-        text_copy(record->time, sizeof(record->time), member_text(event, "time"));
-        text_copy(record->type, sizeof(record->type), type);
-        text_copy(record->id, sizeof(record->id), member_text(event, "id"));
-        text_copy(record->account, sizeof(record->account),
-                  is_payment ? TEXT("") : member_text(event, "id"));
-    }
-}
-
-/* It never prints the metadata, which would leave a copy in terminals and job logs. */
-static void record_print(struct console *console, const char *state,
-                         const struct record_found *record)
-{
-    (void)fprintf(console->out,
-                  console->json
-                      ? "{\"state\":\"%s\",\"seq\":%lld,\"time\":\"%s\",\"type\":\"%s\"}\n"
-                      : "%s: seq %lld  %s  %s\n",
-                  state, (long long)record->seq, record->time, record->type);
-}
-
-static enum client_exit account_ask(struct console *console, const char *id, struct reply *reply)
-{
-    console_param(console, "id", text_of(id));
-    return console_call(console, "account.get", reply);
+    record_take(search, &record);
 }
 
 /* Takes the records out of the page that hold the current metadata of an open account. */
@@ -189,16 +207,17 @@ static enum client_exit current_keep(struct console *console, struct search *sea
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < search->count; i++) {
-        const struct record_found *record = &search->page[i];
-        if (record->account[0] != '\0') {
+        const struct erase_record *record = &search->page[i];
+        if (!record->is_payment) {
             struct reply reply;
-            const enum client_exit end = account_ask(console, record->account, &reply);
+            console_param(console, "id", text_of(record->id));
+            const enum client_exit end = console_call(console, "account.get", &reply);
             if (end != CLIENT_DONE) {
                 return end;
             }
             if (member_integer(reply.result, "metadata_seq") == record->seq &&
                 !text_equal(member_text(reply.result, "state"), TEXT("closed"))) {
-                record_print(console, "kept", record);
+                erase_record_print(console, "kept", record);
                 continue;
             }
         }
@@ -216,9 +235,38 @@ static void page_count(struct search *search)
     }
 }
 
+static bool order_selects(const struct search *search, const struct erase_record *record)
+{
+    return (uint64_t)record->seq <= search->last_seq &&
+           ((search->is_wide && !record->is_uncertain) ||
+            ((uint64_t)record->seq > search->after_seq &&
+             strcmp(record->id, search->payment) == 0));
+}
+
+static enum client_exit order_page(struct search *search)
+{
+    const struct buffer *records = &search->order.records;
+    const enum client_exit end =
+        search->order_at == erase_records_count(records) ? order_find(&search->order) : CLIENT_DONE;
+    search->count = 0;
+    while (end == CLIENT_DONE && search->order_at < erase_records_count(records) &&
+           search->count < LIST_ITEMS_MAX) {
+        const struct erase_record *record = erase_record_at(records, search->order_at++);
+        if (order_selects(search, record)) {
+            record_take(search, record);
+        }
+    }
+    search->end = search->order_at == erase_records_count(records);
+    page_count(search);
+    return end;
+}
+
 /* Fills the page with the next records that have metadata. */
 static enum client_exit page_read(struct console *console, struct search *search)
 {
+    if (search->payment[0] != '\0') {
+        return order_page(search);
+    }
     struct reply reply;
     struct json_writer writer = console_params(console);
     if (search->is_wide) {
@@ -232,12 +280,7 @@ static enum client_exit page_read(struct console *console, struct search *search
         json_field_unsigned(&writer, "from", search->after_seq);
     }
     json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
-    if (args_has(&console->args, "--to")) {
-        json_field_boolean(&writer, "final", true); /* a mistyped year must not mean "now" */
-    }
-    enum client_exit end = point_option(console, &writer, "--to", "to");
-    json_object_close(&writer);
-    end = end == CLIENT_DONE ? console_call(console, "event.list", &reply) : end;
+    enum client_exit end = events_ask(console, &writer, &reply);
     search->count = 0;
     if (end != CLIENT_DONE) {
         return end;
@@ -260,8 +303,8 @@ static bool legless_page(struct search *search, size_t *at)
     search->count = 0;
     while (search->count < LIST_ITEMS_MAX &&
            (refusal = legless_next(&search->legless, at)) != NULL) {
-        struct record_found *record = &search->page[search->count++];
-        *record = (struct record_found){.seq = refusal->seq, .type = "payment.refused"};
+        struct erase_record *record = &search->page[search->count++];
+        *record = (struct erase_record){.seq = refusal->seq, .type = "payment.refused"};
         time_format(refusal->time_ns, record->time);
         uuid_format(&refusal->id, record->id);
     }
@@ -272,7 +315,7 @@ static bool legless_page(struct search *search, size_t *at)
 static void page_print(struct console *console, const struct search *search)
 {
     for (uint32_t i = 0; i < search->count; i++) {
-        record_print(console, "found", &search->page[i]);
+        erase_record_print(console, "found", &search->page[i]);
     }
 }
 
@@ -304,97 +347,11 @@ static bool user_confirms(struct console *console, uint64_t count)
 
 /* ---- erasing -------------------------------------------------------------------------------- */
 
-enum result { RESULT_OPEN, RESULT_ERASED, RESULT_NOT_ERASABLE };
-
-static enum result result_of(const struct value *result, struct text code)
-{
-    return result != NULL                           ? RESULT_ERASED
-           : text_equal(code, TEXT("not_erasable")) ? RESULT_NOT_ERASABLE
-                                                    : RESULT_OPEN;
-}
-
-static void params_write(struct json_writer *writer, const struct record_found *record)
-{
-    json_field_signed(writer, "record", record->seq);
-    json_field_string(writer, "record_time", record->time);
-    json_object_close(writer);
-}
-
-/* Sends up to ENVELOPES_MAX erasures in one message. One that fails stays RESULT_OPEN. */
-static enum client_exit many_erase(struct console *console, const struct record_found *records,
-                                   uint32_t count, enum result results[ENVELOPES_MAX])
-{
-    struct reply reply;
-    buffer_clear(&console->params);
-    struct json_writer writer = json_writer_of(&console->params);
-    json_array_open(&writer);
-    for (uint32_t i = 0; i < count; i++) {
-        json_object_open(&writer);
-        json_field_string(&writer, "jsonrpc", "2.0");
-        json_field_unsigned(&writer, "id", i);
-        json_field_string(&writer, "method", "metadata.erase");
-        json_key(&writer, "params");
-        json_object_open(&writer);
-        params_write(&writer, &records[i]);
-        json_object_close(&writer);
-    }
-    json_array_close(&writer);
-    const enum call_end sent =
-        caller_call_many(console->caller, "metadata.erase", text_in(&console->params), &reply);
-    if (sent != CALL_DONE) {
-        return console_end(console, sent, &reply);
-    }
-    for (const struct value *one = value_first(reply.result); one != NULL; one = value_next(one)) {
-        struct reply answer;
-        uint64_t id = 0;
-        if (reply_read(one, &answer) && request_id_number(&answer.id, &id) && id < count) {
-            results[id] = result_of(answer.result, answer.code);
-        }
-    }
-    return CLIENT_DONE;
-}
-
-/* A single call has retries, and reports its error as every other command does. */
-static enum client_exit one_erase(struct console *console, const struct record_found *record,
-                                  enum result *result)
-{
-    struct reply reply = {.result = NULL};
-    enum call_end sent = CALL_DONE;
-    struct json_writer writer = console_params(console);
-    params_write(&writer, record);
-    const enum client_exit end = console_send(console, "metadata.erase", &sent, &reply);
-    *result = result_of(reply.result, reply.code);
-    return end == CLIENT_DONE && *result == RESULT_OPEN ? console_end(console, sent, &reply) : end;
-}
-
-static enum client_exit page_erase(struct console *console, struct search *search)
-{
-    enum client_exit end = CLIENT_DONE;
-    for (uint32_t at = 0; at < search->count && end == CLIENT_DONE; at += ENVELOPES_MAX) {
-        const struct record_found *records = &search->page[at];
-        const uint32_t left = search->count - at;
-        const uint32_t count = left < ENVELOPES_MAX ? left : ENVELOPES_MAX;
-        enum result results[ENVELOPES_MAX] = {RESULT_OPEN};
-        end = many_erase(console, records, count, results);
-        for (uint32_t i = 0; i < count; i++) {
-            if (results[i] == RESULT_OPEN && end == CLIENT_DONE) {
-                end = one_erase(console, &records[i], &results[i]);
-            }
-            if (results[i] == RESULT_NOT_ERASABLE) {
-                record_print(console, "not_erasable", &records[i]);
-                search->not_erasable++;
-            }
-            search->erased += results[i] == RESULT_ERASED;
-        }
-    }
-    return end;
-}
-
 static enum client_exit records_erase(struct console *console, struct search *search)
 {
     enum client_exit end = CLIENT_DONE;
     search->cursor[0] = '\0';
-    search->found = 0;
+    search->found = search->order_at = 0;
     related_restart(&search->related);
     for (uint32_t rounds = 0; end == CLIENT_DONE; rounds += search->end) {
         if (rounds == CLIENT_ERASE_ROUNDS_MAX + search->related.credits_end) { /* a round a pass */
@@ -406,10 +363,10 @@ static enum client_exit records_erase(struct console *console, struct search *se
         if (end != CLIENT_DONE || (search->count == 0 && !search_goes_on(search))) {
             break;
         }
-        end = page_erase(console, search);
+        end = erase_records_send(console, search->page, search->count, &search->counts);
     }
     for (size_t at = 0; end == CLIENT_DONE && legless_page(search, &at);) {
-        end = page_erase(console, search);
+        end = erase_records_send(console, search->page, search->count, &search->counts);
     }
     return end;
 }
@@ -428,15 +385,35 @@ static void summary_print(struct console *console, const struct search *search)
                   console->json ? "{\"found\":%llu,\"erased\":%llu,\"not_erasable\":%llu}\n"
                                 : "records with metadata: %llu found, %llu erased, %llu not "
                                   "erasable\n",
-                  (unsigned long long)search->found, (unsigned long long)search->erased,
-                  (unsigned long long)search->not_erasable);
+                  (unsigned long long)search->found, (unsigned long long)search->counts.erased,
+                  (unsigned long long)search->counts.not_erasable);
     (void)fflush(console->out);
-    if (search->not_erasable > 0) {
+    if (search->counts.not_erasable > 0) {
         (void)console_fail(console, "metadata written before feature level 3 cannot be erased");
     }
-    if (search->erased > 0) {
+    if (search->counts.erased > 0) {
         (void)fprintf(console->errors, "note: ledger files and backups keep the old bytes until "
                                        "you follow docs/guides/personal-data.md\n");
+    }
+}
+
+/* ---- what remains --------------------------------------------------------------------------- */
+
+struct remains {
+    uint64_t related, uncertain;
+};
+
+static void remains_add(struct console *console, const struct erase_record *record,
+                        struct remains *remains)
+{
+    if (record->is_uncertain) {
+        remains->uncertain++;
+        (void)fprintf(
+            console->errors, "uncertain: seq %lld  %s  %s  %s  (payledger erase --seq %lld)\n",
+            (long long)record->seq, record->time, record->type, record->id, (long long)record->seq);
+    } else if (++remains->related <= REMAINS_SHOWN_MAX) {
+        (void)fprintf(console->errors, "remains: seq %lld  %s  %s  %s\n", (long long)record->seq,
+                      record->time, record->type, record->id);
     }
 }
 
@@ -447,89 +424,69 @@ static int seq_compare(const void *one, const void *other)
     return (a > b) - (a < b);
 }
 
-static void remains_print(struct console *console, const struct search *search, uint64_t *count)
+/* Searches as --related would, for the records that the narrow search has not selected. */
+static enum client_exit related_search(struct console *console, struct search *search,
+                                       struct remains *remains)
 {
     const size_t selected = search->selected.size / sizeof(int64_t);
-    for (uint32_t i = 0; i < search->count; i++) {
-        const struct record_found *record = &search->page[i];
-        if ((selected == 0 || bsearch(&record->seq, search->selected.data, selected,
-                                      sizeof(int64_t), seq_compare) == NULL) &&
-            ++*count <= RELATED_SHOWN_MAX) {
-            (void)fprintf(console->errors, "remains: seq %lld  %s  %s  %s\n",
-                          (long long)record->seq, record->time, record->type, record->id);
+    if (selected > 0) {
+        qsort(search->selected.data, selected, sizeof(int64_t), seq_compare);
+    }
+    search_widen(search);
+    enum client_exit end = CLIENT_DONE;
+    for (size_t at = 0; end == CLIENT_DONE;) {
+        if (search_goes_on(search)) {
+            end = page_read(console, search);
+        } else if (!legless_page(search, &at)) {
+            break;
+        }
+        for (uint32_t i = 0; i < search->count; i++) {
+            if (selected == 0 || bsearch(&search->page[i].seq, search->selected.data, selected,
+                                         sizeof(int64_t), seq_compare) == NULL) {
+                remains_add(console, &search->page[i], remains);
+            }
         }
     }
-}
-
-struct remains {
-    struct console *console;
-    struct search *search;
-    uint64_t count;
-};
-
-static void linked_print(void *data, const struct value *payment)
-{
-    struct remains *remains = data;
-    struct record_found *record = &remains->search->page[0];
-    const bool is_hold = text_equal(member_text(payment, "kind"), TEXT("hold"));
-    const struct text status = is_hold ? TEXT("held") : member_text(payment, "status");
-    record->seq = member_integer(payment, "seq");
-    text_copy(record->time, sizeof(record->time), member_text(payment, "time"));
-    text_copy(record->id, sizeof(record->id), member_text(payment, "id"));
-    (void)snprintf(record->type, sizeof(record->type), "payment.%.*s", (int)status.size,
-                   status.data);
-    remains->search->count = member(payment, "metadata") != NULL ? 1 : 0;
-    remains_print(remains->console, remains->search, &remains->count);
-}
-
-static enum client_exit remains_search(struct console *console, struct search *search,
-                                       uint64_t *count)
-{
-    bool is_short = true;
-    enum client_exit end = search->related.ids.size > 0
-                               ? related_is_short(console, &search->related, &is_short)
-                               : CLIENT_DONE;
-    if (end == CLIENT_DONE && !is_short) { /* a warning is not worth a whole history */
-        struct remains remains = {console, search, 0};
-        end = related_list(console, &search->related, linked_print, &remains);
-        *count = remains.count;
-        (void)fprintf(console->errors, "note: only --related searches this account's long history "
-                                       "for refused attempts at the same order\n");
-        return end;
-    }
-    end = end == CLIENT_DONE ? search_widen(console, search) : end;
-    while (end == CLIENT_DONE && search_goes_on(search)) {
-        end = page_read(console, search);
-        remains_print(console, search, count);
-    }
-    for (size_t at = 0; end == CLIENT_DONE && legless_page(search, &at);) {
-        remains_print(console, search, count);
-    }
     return end;
 }
 
-/* Names the related records that keep their metadata. */
+/* Names the records of the order or account that keep their metadata, and fails if there are any.
+ */
 static enum client_exit remains_report(struct console *console, struct search *search)
 {
-    if (!can_widen(search)) {
-        return CLIENT_DONE;
-    }
-    uint64_t count = 0;
-    if (search->selected.size > 0) {
-        qsort(search->selected.data, search->selected.size / sizeof(int64_t), sizeof(int64_t),
-              seq_compare);
-    }
+    const bool is_order = search->payment[0] != '\0';
+    struct remains remains = {0};
     (void)fflush(console->out);
-    const enum client_exit end = remains_search(console, search, &count);
-    if (count > 0) {
-        (void)fprintf(
-            console->errors,
-            "warning: metadata remains in %llu record%s of %s. Add --related to erase it too\n",
-            (unsigned long long)count, count == 1 ? "" : "s",
-            search->related.ids.size > 0 ? "linked payments" : "related accounts");
+    const enum client_exit end =
+        can_widen(search) ? related_search(console, search, &remains) : CLIENT_DONE;
+    const struct buffer *records = is_order ? &search->order.records : &search->related.uncertain;
+    for (size_t i = 0; i < erase_records_count(records); i++) {
+        const struct erase_record *record = erase_record_at(records, i);
+        if (record->has_metadata && (uint64_t)record->seq <= search->last_seq &&
+            !(is_order && order_selects(search, record))) {
+            remains_add(console, record, &remains);
+        }
     }
-    return end;
+    if (remains.related > 0 && search->absent[0] != '\0') {
+        (void)absent_fail(console, search);
+    } else if (remains.related > 0) {
+        (void)console_fail(console,
+                           "metadata remains in %llu record%s of %s. Add --related to erase it too",
+                           (unsigned long long)remains.related, remains.related == 1 ? "" : "s",
+                           is_order ? "linked payments" : "related accounts");
+    }
+    if (remains.uncertain > 0) {
+        (void)console_fail(
+            console,
+            "metadata remains in %llu record%s that may be another customer's. Check "
+            "each, and run `payledger erase --seq SEQ` if it belongs to this %s",
+            (unsigned long long)remains.uncertain, remains.uncertain == 1 ? "" : "s",
+            is_order ? "order" : "customer");
+    }
+    return end == CLIENT_DONE && remains.related + remains.uncertain > 0 ? CLIENT_REFUSED : end;
 }
+
+/* ---- the command ---------------------------------------------------------------------------- */
 
 /* A restricted key could find nothing, and the command would then report success. */
 static enum client_exit visibility_check(struct console *console)
@@ -553,8 +510,11 @@ static enum client_exit search_run(struct console *console, struct search *searc
     const bool asks = !dry_run && !args_has(&console->args, "--yes");
     enum client_exit end = search_select(console, search);
     end = end == CLIENT_DONE ? visibility_check(console) : end;
-    if (end == CLIENT_DONE && args_has(&console->args, "--related") && can_widen(search)) {
-        end = search_widen(console, search);
+    if (end == CLIENT_DONE && args_has(&console->args, "--related")) {
+        if (search->absent[0] != '\0') {
+            return absent_fail(console, search);
+        }
+        search->is_wide = can_widen(search) || search->payment[0] != '\0';
     }
     if (end == CLIENT_DONE && (dry_run || asks)) {
         end = records_list(console, search);
@@ -569,21 +529,18 @@ static enum client_exit search_run(struct console *console, struct search *searc
     if (!dry_run && (!asks || search->found > 0)) {
         end = records_erase(console, search);
     }
+    if (end == CLIENT_DONE && search->matched == 0 && search->absent[0] != '\0') {
+        return absent_fail(console, search);
+    }
     if (end == CLIENT_DONE && search->matched == 0 && !args_has(&console->args, "--to")) {
         (void)console_fail(console, "no record matches. Check the account or seq");
-        (void)remains_report(console, search);
         return CLIENT_REFUSED;
     }
-    if (end == CLIENT_DONE && search->matched == 0 && account_id_valid(text_of(search->account))) {
-        struct reply reply; /* an account may be newer than --to, but it must exist */
-        end = account_ask(console, search->account, &reply);
-    }
-    if (end == CLIENT_DONE || search->erased > 0) {
+    if (end == CLIENT_DONE || search->counts.erased > 0) {
         summary_print(console, search);
     }
     end = end == CLIENT_DONE ? remains_report(console, search) : end;
-    related_strangers_print(console, &search->related);
-    return end == CLIENT_DONE && search->not_erasable > 0 ? CLIENT_REFUSED : end;
+    return end == CLIENT_DONE && search->counts.not_erasable > 0 ? CLIENT_REFUSED : end;
 }
 
 enum client_exit erase_run(struct console *console)
@@ -591,8 +548,9 @@ enum client_exit erase_run(struct console *console)
     struct search search = {.end = false};
     legless_init(&search.legless);
     related_init(&search.related);
-    buffer_init(&search.selected, SELECTED_BYTES_MAX);
+    buffer_init(&search.selected, ERASE_TABLE_BYTES_MAX);
     const enum client_exit end = search_run(console, &search);
+    order_close(&search.order);
     legless_deinit(&search.legless);
     related_deinit(&search.related);
     buffer_deinit(&search.selected);

@@ -303,8 +303,8 @@ async def the_rest_of_an_order_is_named_and_erased_on_request(run):
         await client.reply("payment.create", {**one, "metadata": secret(1)})
     attempt, _, *linked, other = await readable(client)
     for option in ("--dry-run", "--yes"):
-        done = erase(cluster, "--payment", "order 7", option)
-        assert remains(done) == [attempt, *linked] and "--related" in done.stderr, done
+        done = erase(cluster, "--payment", "order 7", option, status=REFUSED)
+        assert sorted(remains(done)) == [attempt, *linked] and "--related" in done.stderr, done
         assert uid(3) in done.stderr and "MARKER" not in done.stderr, done
     assert await readable(client) == [attempt, *linked, other]
     assert remains(erase(cluster, "--payment", uid(3), "--related", "--yes")) == []
@@ -312,7 +312,7 @@ async def the_rest_of_an_order_is_named_and_erased_on_request(run):
 
 
 @case(60)
-async def the_rest_of_an_order_is_named_without_reading_a_long_history(run):
+async def an_order_is_named_and_erased_without_reading_other_orders(run):
     cluster, client = await books(run, nodes=1)
     for one in (payment("bank", "shop", 9, id=uid(1), reference="order 7", hold_seconds=600),
                 {"id": uid(2), "capture": uid(1), "amount": "4", "keep": True},
@@ -320,13 +320,16 @@ async def the_rest_of_an_order_is_named_without_reading_a_long_history(run):
         await client.call("payment.create", {**one, "metadata": secret(1)})
     seqs = await readable(client)
     await client.call("payment.batch", {"mode": "independent", "results": "refused",
-                                        "items": [payment("bank", "shop", 1) for _ in range(1100)]})
+                                        "items": [payment("bank", "shop", 1) for _ in range(5000)]})
+    before = await cluster.metric_sum("payledger_records_read_total")
     for at, number in ((0, 1), (2, 3)):
-        done = erase(cluster, "--payment", uid(number), "--dry-run")
+        done = erase(cluster, "--payment", uid(number), "--dry-run", status=REFUSED)
         assert sorted(remains(done)) == seqs[:at] + seqs[at + 1:], done
-        assert "only --related searches" in done.stderr and "payment.released" in done.stderr, done
+        assert "payment.released" in done.stderr, done
     erase(cluster, "--payment", uid(3), "--related", "--yes")
-    assert await readable(client) == []
+    count = await cluster.metric_sum("payledger_records_read_total") - before
+    assert count < 2000, count
+    assert not await readable(client)
 
 
 @case(60)
@@ -336,7 +339,17 @@ async def the_accounts_under_an_id_are_named_and_erased_on_request(run):
         await client.call("account.open", {"id": name, "currency": "EUR", "metadata": secret(1)})
     await client.call("payment.create", payment("bank", name, 1, metadata=secret(2)))
     _, other, *under = await readable(client)
-    assert remains(erase(cluster, "--account", "customer:7", "--yes")) == under
+    for options in ((), ("--related",), ("--related", "--to", under[-1])):
+        done = erase(cluster, "--account", "customer", "--yes", *options, status=REFUSED)
+        assert "--account 'customer:*'" in done.stderr, done
+    await client.refused("payment.create", payment("bank", "customer", 1, metadata=secret(3)))
+    erase(cluster, "--account", "shop,customer", "--related", "--yes", status=REFUSED)
+    assert len(await readable(client)) == 5
+    done = erase(cluster, "--account", "customer", "--yes", status=REFUSED)  # only the refusal
+    assert "'customer:*'" in done.stderr and "--related" not in done.stderr, done
+    done = erase(cluster, "--account", "customer:7", "--yes", status=REFUSED)
+    assert remains(done) == under and "Add --related" in done.stderr, done
+    assert await readable(client) == [other, *under]
     erase(cluster, "--account", "customer:7", "--related", "--yes")
     assert await readable(client) == [other]
 
@@ -436,7 +449,7 @@ async def mark_every_record(run, cluster, client):
     for name in ("ben", "cleo"):
         await client.call("user.create", user_params(name, role="read", accounts=["ada"]))
     await client.call("rule.create", {"id": "ask", "debit": "ada", "currency": "EUR", "max": "50",
-                                      "approvers": ["ben", "cleo"], "need": 2})
+                                      "per": "payment", "approvers": ["ben", "cleo"], "need": 2})
     ben, cleo = [await logged_in(run, cluster, name) for name in ("ben", "cleo")]
     for number, steps in ((8, [(ben, "approve"), (cleo, "approve")]), (9, [(ben, "reject")]),
                           (10, [(ben, "approve")])):

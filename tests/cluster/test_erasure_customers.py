@@ -5,6 +5,7 @@ import re
 
 from client import leg, legs_payment, new_id, payment
 from dev_node import CREATE, JANUARY, december, follow
+from exit_statuses import DONE, REFUSED
 from harness import case
 from restricted_users import key_of, user_params
 
@@ -109,7 +110,7 @@ async def two_customers(run):
             await node.call("account.open", {"id": account, "currency": "EUR"})
         await node.call("user.create", user_params("vera", role="read"))
         await node.call("rule.create", {"id": "ask", "debit": "*", "credit": "watched", "max": "0",
-                                        "currency": "EUR", "approvers": ["vera"]})
+                                        "currency": "EUR", "per": "payment", "approvers": ["vera"]})
         customers = acme, other = Customer(node, ACME), Customer(node, OTHER)
         for customer in customers:
             await customer.begin()
@@ -146,11 +147,21 @@ def seqs_of(events, *names, **mark):
                   if one["metadata"]["of"] in names and mark.items() <= one["metadata"].items())
 
 
-def listed(node, *arguments):
-    *records, total = map(json.loads, node.tool("erase", *arguments, "--dry-run", "--json")
-                          .stdout.splitlines())
+def uncertain(done):
+    return sorted(map(int, re.findall(r"\(payledger erase --seq (\d+)\)", done.stderr)))
+
+
+def dry_run(node, *arguments):
+    """The seqs that it would erase, and those that it names as uncertain."""
+    done = node.tool("erase", *arguments, "--dry-run", "--json", status=None)
+    assert done.returncode == (REFUSED if done.stderr else DONE), done
+    *records, total = map(json.loads, done.stdout.splitlines())
     assert total == {"found": len(records)}, total
-    return sorted(one["seq"] for one in records)
+    return sorted(one["seq"] for one in records), uncertain(done)
+
+
+def listed(node, *arguments):
+    return dry_run(node, *arguments)[0]
 
 
 async def check_orders(node, customers, detached=()):
@@ -160,10 +171,12 @@ async def check_orders(node, customers, detached=()):
         for order, first in customer.orders.items():
             if order is None:
                 continue
-            expected = seqs_of(events, customer.name, order=order)
-            names = [first, *{events[seq]["id"] for seq in expected} & set(detached)]
-            found = [seq for one in names for seq in listed(node, "--payment", one, "--related")]
-            assert expected and sorted(found) == expected, (customer.name, order, found, expected)
+            own = seqs_of(events, customer.name, order=order)
+            lost = [seq for seq in own if events[seq]["id"] in detached]
+            found, named = dry_run(node, "--payment", first, "--related")
+            assert found and sorted(found + lost) == own, (customer.name, order, found, own)
+            assert set(lost) <= set(named), (customer.name, order, lost, named)
+            assert detached or len(named) == (2 if order == "shared" else 0), (order, named)
 
 
 async def check_accounts(node):
@@ -171,7 +184,7 @@ async def check_accounts(node):
     own = seqs_of(before, ACME, BOTH)
     assert len(own) > 2 * EXPIRED_CREDITS
     assert listed(node, "--account", ACME, "--related") == own
-    narrow = node.tool("erase", "--account", ACME, "--yes")
+    narrow = node.tool("erase", "--account", ACME, "--yes", status=REFUSED)
     left = seqs_of(await marked(node), ACME)
     assert f"metadata remains in {len(left)} records" in narrow.stderr, (len(left), narrow)
     node.tool("erase", "--account", ACME, "--related", lines=["y"])
@@ -193,9 +206,10 @@ async def an_order_is_erased_with_its_attempts_and_alone(run):
         before = await marked(node)
         for step in ("approve", "reject"):
             assert listed(node, "--payment", acme.orders[step]) == seqs_of(before, ACME, order=step)
-        narrow = node.tool("erase", "--payment", f"sale of {ACME}", "--dry-run")
+        narrow = node.tool("erase", "--payment", f"sale of {ACME}", "--dry-run", status=REFUSED)
         assert "metadata remains in 3 records" in narrow.stderr, narrow
-        node.tool("erase", "--payment", acme.orders["shared"], "--related", lines=["y"])
+        node.tool("erase", "--payment", acme.orders["shared"], "--related", lines=["y"],
+                  status=REFUSED)
         assert sorted(before.keys() - await marked(node)) == seqs_of(before, ACME, order="shared")
 
 
@@ -211,16 +225,83 @@ async def attempts_with_other_accounts_are_named_and_not_erased(run):
             payment(OTHER, "shop", 1, id=sale["id"], **other.mark()), payment("shop", "ann", 99)]})
         hold = await other.pay(None, payment(OTHER, "shop", 1, reference="7", hold_seconds=600),
                                "held")
-        await other.pay("release", follow("release", hold), "released")
+        await other.pay(None, follow("release", hold), "released")
         await acme.pay(None, payment(ACME, "shop", 99, reference="7"), "insufficient_funds")
         await node.pay(*(payment("bank", ACME, 1) for _ in range(3)))
         await acme.pay(None, sale, "posted")
         await other.pay(None, payment(OTHER, "shop", 1, reference="7"), "reference_conflict")
         before = await marked(node)
-        done = node.tool("erase", "--payment", "7", "--related", lines=["y"])
+        done = node.tool("erase", "--payment", "7", "--related", lines=["y"], status=REFUSED)
         assert sorted(await marked(node)) == seqs_of(before, OTHER)
-        named = re.findall(r"seq (\d+) has the same id or reference", done.stderr)
-        assert list(map(int, named)) == seqs_of(before, OTHER, order=None), done
+        assert uncertain(done) == seqs_of(before, OTHER), done
+
+
+@case(60)
+async def an_attempt_from_another_account_is_named_until_it_is_erased(run):
+    async with december(run) as node:
+        ann = Customer(node, "ann")
+        for account in ("ann:card", "ann:wallet", "ann:old"):
+            await node.call("account.open", {"id": account, "currency": "EUR"})
+        await node.pay(payment("bank", "ann:wallet", 9), payment("bank", "ann:old", 9),
+                       *(payment("bank", "shop", 1) for _ in range(5)))
+        await ann.pay("other", payment("ann:card", "shop", 5, reference="7"), "insufficient_funds")
+        for account, order, seconds in (("ann:old", "other", 600), ("ann:wallet", "own", 10 ** 6)):
+            hold = await ann.pay(order, payment(account, "shop", 5, reference="7",
+                                                hold_seconds=seconds), "held")
+            await node.clock(JANUARY)  # the first hold expires
+            await node.client.reply(CREATE, follow("release", hold))
+        await ann.pay("own", payment("ann:wallet", "shop", 5, reference="7"), "posted")
+        others = seqs_of(await marked(node), "ann", order="other")
+        assert uncertain(node.tool("erase", "--payment", "7", "--yes", status=REFUSED)) == others
+        done = node.tool("erase", "--payment", "7", "--related", "--yes", status=REFUSED)
+        assert uncertain(done) == others == sorted(await marked(node)), done
+        for seq in others:
+            node.tool("erase", "--seq", str(seq), "--yes")
+        node.tool("erase", "--payment", "7", "--related", "--yes")
+
+
+@case(60)
+async def a_capture_that_came_back_as_a_plain_payment_is_named(run):
+    async with december(run) as node:
+        ann = Customer(node, "ann")
+        hold = await ann.pay("hold", payment("ann", "shop", 50, hold_seconds=600), "held")
+        await node.mark()
+        # With both an amount and a time, it comes back without the mark of a recovery.
+        dated = await ann.pay("lost", follow("capture", hold, amount="9", keep=True,
+                                             effective_at="2100-12-30T00:00:00Z"), "posted")
+        capture = await ann.pay("lost", follow("capture", hold), "posted")
+        await ann.pay("lost", follow("refund", capture, amount="1"), "posted")
+        await ann.pay("cash", payment("bank", "ann", 1), "posted")
+        await node.lose(JANUARY)
+        await node.client.settled(CREATE, payment("ann", "shop", 1, **ann.mark("later")))
+        await node.recover()
+        assert "valid_until" not in await node.get(dated)
+        before = await marked(node)
+        assert dry_run(node, "--payment", capture["id"], "--related")[1][:1] == seqs_of(
+            before, "ann", order="hold")
+        for options in ((), ("--related",)):
+            done = node.tool("erase", "--payment", hold["id"], "--yes", *options, status=REFUSED)
+            assert uncertain(done) == seqs_of(before, "ann", order="lost"), done
+        assert sorted(before.keys() - await marked(node)) == seqs_of(before, "ann", order="hold")
+        for one in (dated, capture):
+            node.tool("erase", "--payment", one["id"], "--related", "--yes", status=None)
+        node.tool("erase", "--payment", hold["id"], "--related", "--yes")
+
+
+@case(60)
+async def credit_under_an_id_is_only_named_if_its_main_is_another_account(run):
+    async with december(run) as node:
+        acme, other = Customer(node, ACME), Customer(node, OTHER)
+        for customer in (acme, other):
+            await customer.open(customer.name)
+            await customer.open_credit(f"acme:{customer.name}", expires_to="bank")
+            await customer.pay(None, payment("bank", f"acme:{customer.name}", 5), "posted")
+        before = await marked(node)
+        done = node.tool("erase", "--account", ACME, "--related", "--yes", status=REFUSED)
+        assert sorted(await marked(node)) == seqs_of(before, OTHER)
+        assert uncertain(done) == seqs_of(before, OTHER)[2:], done
+        node.tool("erase", "--account", "acme:*", "--yes")
+        node.tool("erase", "--account", ACME, "--related", "--yes")
 
 
 @case(120)
