@@ -85,6 +85,67 @@ static enum status cell_amount(struct batch_parser *parser, struct text amount,
     return status;
 }
 
+/* Whether only the decimal mark that the separator does not suggest makes a number of this cell. */
+static bool is_contrary(const struct batch_parser *parser, struct text cell)
+{
+    const bool point = mark_of(parser) == AMOUNT_MARK_USUALLY_POINT;
+    struct text currency;
+    u128 minor = 0;
+    (void)money_split(cell, &cell, &currency);
+    while (cell.size > 0 && strchr("-$ ", cell.data[0]) != NULL) {
+        cell = (struct text){cell.data + 1, cell.size - 1};
+    }
+    return amount_typed(cell, CURRENCY_SCALE_MAX, point ? AMOUNT_MARK_POINT : AMOUNT_MARK_COMMA,
+                        &minor) == AMOUNT_SYNTAX &&
+           amount_typed(cell, CURRENCY_SCALE_MAX, point ? AMOUNT_MARK_COMMA : AMOUNT_MARK_POINT,
+                        &minor) != AMOUNT_SYNTAX;
+}
+
+/* The separator settles 1,500 only if no amount contradicts it, even in an ignored column. */
+static enum status mark_check(struct batch_parser *parser, const struct csv_row *row,
+                              struct text number)
+{
+    const enum amount_mark mark = mark_of(parser);
+    if ((mark != AMOUNT_MARK_USUALLY_POINT && mark != AMOUNT_MARK_USUALLY_COMMA) ||
+        (parser->assuming_line != 0 && parser->contrary_line != 0)) {
+        return STATUS_OK;
+    }
+    u128 minor = 0;
+    if (parser->assuming_line == 0 &&
+        amount_typed(number, CURRENCY_SCALE_MAX, AMOUNT_MARK_UNKNOWN, &minor) == AMOUNT_AMBIGUOUS) {
+        parser->assuming_line = parser->line;
+    }
+    for (uint32_t i = 0; i < row->count && i < parser->columns_count; i++) {
+        if (parser->contrary_line == 0 &&
+            (parser->columns[i] == COLUMN_AMOUNT || parser->columns[i] == COLUMN_IGNORED) &&
+            is_contrary(parser, row->cells[i])) {
+            parser->contrary_line = parser->line;
+        }
+    }
+    if (parser->assuming_line == 0 || parser->contrary_line == 0) {
+        return STATUS_OK;
+    }
+    const bool point = mark == AMOUNT_MARK_USUALLY_POINT;
+    return batch_fail(parser,
+                      "the %s in the amount of line %llu could mark thousands or decimals, because "
+                      "line %llu is written for a decimal %s: use --decimal-mark",
+                      point ? "point" : "comma", (unsigned long long)parser->assuming_line,
+                      (unsigned long long)parser->contrary_line, point ? "comma" : "point");
+}
+
+/* An empty cell is more likely a deadline that went missing than a payment without one. */
+static enum status deadline_check(struct batch_parser *parser, struct text until)
+{
+    const bool is_named =
+        parser->options->layout.values[COLUMN_VALID_UNTIL] != NULL ||
+        memchr(parser->columns, COLUMN_VALID_UNTIL, parser->columns_count) != NULL;
+    const enum status status = is_named && until.size == 0 ? batch_excuse(parser) : STATUS_OK;
+    return status != STATUS_NOT_FOUND
+               ? status
+               : batch_fail(parser, "valid_until is empty: give a time. If no line has a deadline, "
+                                    "remove the column or skip it with --ignore");
+}
+
 static bool effective_read(const struct batch_parser *parser, struct text text, int64_t *time_ns)
 {
     const struct batch_options *options = parser->options;
@@ -212,7 +273,7 @@ static bool may_be_cut(const struct batch_parser *parser, const struct csv_row *
     if (column == COLUMN_AMOUNT) {
         /* With an unknown currency the line fails anyway. */
         return currency_code_valid(currency) && options->scale(options->data, currency, &scale) &&
-               !amount_is_complete(cell, scale, mark_of(parser));
+               (parser->contrary_line != 0 || !amount_is_complete(cell, scale, mark_of(parser)));
     }
     return cell.size == 0 || (column != COLUMN_ID && column < COLUMN_VALID_UNTIL) ||
            (column == COLUMN_EFFECTIVE_AT && date_may_go_on(cell, options->layout.date_order));
@@ -244,12 +305,6 @@ static enum status values_read(struct batch_parser *parser, const struct csv_row
         if (parser->columns[i] >= COLUMN_DEBIT && parser->columns[i] <= COLUMN_CURRENCY) {
             return batch_fail(parser, "%u fields, but the header has %u", row->count,
                               parser->columns_count);
-        }
-    }
-    for (uint32_t i = 0; i < parser->columns_count && !empty; i++) {
-        const uint8_t column = parser->columns[i];
-        if (column >= COLUMN_VALID_UNTIL && column < COLUMN_COUNT && values[column].size == 0) {
-            batch_gap_keep(parser, batch_column_names[column]);
         }
     }
     return empty ? STATUS_NOT_FOUND : STATUS_OK;
@@ -286,6 +341,11 @@ enum status batch_csv_line(struct batch_parser *parser)
     if (status == STATUS_OK) {
         status = cell_amount(parser, values[COLUMN_AMOUNT], values[COLUMN_CURRENCY], &minor);
     }
+    if (status == STATUS_OK) {
+        status =
+            mark_check(parser, &row, number_of(values[COLUMN_AMOUNT], values[COLUMN_CURRENCY]));
+    }
+    status = status == STATUS_OK ? deadline_check(parser, values[COLUMN_VALID_UNTIL]) : status;
     if (status == STATUS_OK) {
         status = values_identify(parser, values, minor, &item);
     }

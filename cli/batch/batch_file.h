@@ -19,8 +19,6 @@
 #include "base/text/amount.h"
 #include "ledger/model/types.h"
 
-#include <stdio.h>
-
 struct batch_item {
     uint64_t line;  /* from 1 */
     bool derived;   /* its ids are derived from its content */
@@ -39,7 +37,8 @@ struct batch_item {
     size_t offset;           /* of its JSON in batch_file.json */
     size_t size;
     bool is_refund, all_captures;
-    struct uuid original; /* of a refund */
+    bool is_hold, is_raise;
+    struct uuid original; /* of a refund or a raise */
 };
 
 /* What an amount of JSON lines is in its currency, as an example for people. */
@@ -49,24 +48,14 @@ struct batch_example {
     char currency[CURRENCY_CODE_BYTES_MAX + 1];
 };
 
-enum { BATCH_GAPS = 11 };
-
 struct batch_file {
     struct buffer json;
     struct buffer items; /* struct batch_item */
     uint32_t items_count;
     uint32_t refunds_count;
+    uint32_t holds_count; /* with the raises */
     struct batch_example example;
-    uint64_t gap_lines[BATCH_GAPS]; /* for each field of batch_nulls.c: the first line without it */
 };
-
-/* Warns about the optional fields that are null or empty in some line. */
-void batch_gaps_print(const struct batch_file *file, FILE *out);
-
-struct value;
-
-/* How a null in the parameters of a payment moves more money. NULL: none does. */
-const char *batch_null_danger(const struct value *root);
 
 enum column {
     COLUMN_ID,

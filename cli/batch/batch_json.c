@@ -269,7 +269,6 @@ static enum status line_take(struct batch_parser *parser, const struct value *ro
     const struct value *id = value_member(root, "id");
     enum status status = id == NULL ? content_read(parser, root, &item)
                                     : batch_own_id(parser, value_text(id), &item);
-    status = status == STATUS_OK ? batch_nulls_check(parser, root) : status;
     if (status != STATUS_OK) {
         return status;
     }
@@ -281,6 +280,9 @@ static enum status line_take(struct batch_parser *parser, const struct value *ro
     (void)time_parse(member_text(root, "effective_at"), &item.effective_at_ns);
     item.is_refund = uuid_parse(member_text(root, "refund"), &item.original);
     item.all_captures = member_boolean(root, "all_captures");
+    item.is_raise = uuid_parse(member_text(root, "raise"), &item.original);
+    item.is_hold = !item.is_raise && given(root, "hold_seconds") != NULL;
+    parser->file->holds_count += item.is_hold || item.is_raise ? 1 : 0;
     parser->file->refunds_count += item.is_refund ? 1 : 0;
     const struct text source = value_source(root);
     write_bytes(&parser->file->json, source.data, source.size);

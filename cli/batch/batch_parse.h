@@ -23,8 +23,10 @@ struct batch_parser {
     uint32_t faults_count;
     uint32_t columns_count;
     uint8_t columns[CSV_FIELDS_MAX]; /* of the head: enum column */
-    struct buffer content;           /* what a line without an id is known by */
-    size_t legs_begin;               /* where its legs begin there */
+    /* The first lines whose amounts depend on the usual decimal mark, and contradict it. */
+    uint64_t assuming_line, contrary_line;
+    struct buffer content; /* what a line without an id is known by */
+    size_t legs_begin;     /* where its legs begin there */
     uint32_t legs_count;
     uint32_t legs_bytes[LEGS_MAX];
     char *error;
@@ -61,11 +63,6 @@ enum status MUST_CHECK batch_content_end(struct batch_parser *parser, struct tex
 
 /* The item's JSON stands in file->json from item->offset to its end. */
 enum status MUST_CHECK batch_item_end(struct batch_parser *parser, struct batch_item *item);
-
-/* Rejects a JSON line in which a null would move more money, and notes the other nulls. */
-enum status MUST_CHECK batch_nulls_check(struct batch_parser *parser, const struct value *root);
-/* Notes that this line has no value for a field. */
-void batch_gap_keep(struct batch_parser *parser, const char *field);
 
 extern const char *const batch_column_names[COLUMN_COUNT];
 

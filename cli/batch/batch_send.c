@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/system/clock.h"
+#include "cli/rpc/ask.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -22,17 +23,16 @@ struct chunk {
 const char *batch_state_name(enum batch_state state)
 {
     static const char *const names[] = {
-        [BATCH_OPEN] = "unsent",     [BATCH_POSTED] = "posted",     [BATCH_PENDING] = "pending",
-        [BATCH_HELD] = "held",       [BATCH_CAPTURED] = "captured", [BATCH_RELEASED] = "released",
-        [BATCH_EXPIRED] = "expired", [BATCH_REFUSED] = "refused",   [BATCH_UNKNOWN] = "unknown",
-        [BATCH_RAISED] = "raised",   [BATCH_LOWERED] = "lowered"};
+        [BATCH_OPEN] = "unsent",       [BATCH_POSTED] = "posted",   [BATCH_PENDING] = "pending",
+        [BATCH_HELD] = "held",         [BATCH_RAISED] = "raised",   [BATCH_LOWERED] = "lowered",
+        [BATCH_RELEASED] = "released", [BATCH_REFUSED] = "refused", [BATCH_UNKNOWN] = "unknown"};
     return names[state < ARRAY_COUNT(names) ? state : BATCH_OPEN];
 }
 
 static enum batch_state state_of(const struct value *result)
 {
     const struct text status = member_text(result, "status");
-    enum batch_state state = BATCH_EXPIRED;
+    enum batch_state state = BATCH_RELEASED;
     while (state > BATCH_POSTED && !text_equal(status, text_of(batch_state_name(state)))) {
         state--;
     }
@@ -62,12 +62,43 @@ static void error_keep(struct batch_run *run, struct batch_outcome *outcome,
     outcome->error_size = run->errors.size - outcome->error;
 }
 
+/* A refusal that the command makes itself. */
+static void outcome_refuse(struct batch_run *run, struct batch_outcome *outcome, enum code code,
+                           const char *message)
+{
+    *outcome = (struct batch_outcome){
+        .state = BATCH_REFUSED, .try = outcome->try, .error = run->errors.size};
+    write_format(&run->errors,
+                 "{\"code\":%d,\"message\":\"%s\",\"data\":{\"code\":\"%s\",\"retryable\":false}}",
+                 code_info(code)->rpc_number, message, code_info(code)->name);
+    outcome->error_size = run->errors.size - outcome->error;
+}
+
+const char *batch_hold_ended(struct text status)
+{
+#define ALREADY(status) "the hold is already " status ", so nothing is reserved"
+    return text_equal(status, TEXT("captured"))   ? ALREADY("captured")
+           : text_equal(status, TEXT("released")) ? ALREADY("released")
+           : text_equal(status, TEXT("expired"))  ? ALREADY("expired")
+                                                  : NULL;
+}
+
+static void hold_judge(struct batch_run *run, struct batch_outcome *outcome,
+                       const struct value *hold)
+{
+    const char *message = batch_hold_ended(member_text(hold, "status"));
+    if (message != NULL) {
+        outcome_refuse(run, outcome, CODE_HOLD_ENDED, message);
+        outcome->ended = true;
+    }
+}
+
 /* ---- one request -------------------------------------------------------------------------- */
 
 /* An atomic request has all items each time: those that are posted come back as replays. */
 static bool item_goes(const struct batch_run *run, uint32_t index)
 {
-    return run->atomic || run->outcomes[index].state == BATCH_OPEN;
+    return run->atomic ? !run->outcomes[index].withheld : run->outcomes[index].state == BATCH_OPEN;
 }
 
 /* Writes the request for what is open from `first` on; returns how many items it reached. */
@@ -155,14 +186,15 @@ static void judge(struct batch_run *run, struct chunk *chunk, uint32_t index,
         return; /* an atomic request has all items each time */
     }
     outcome->state = (uint8_t)state_of(result);
-    outcome->ended = text_equal(member_text(result, "kind"), TEXT("hold")) &&
-                     outcome->state != BATCH_HELD && outcome->state != BATCH_PENDING;
-    (void)uuid_parse(member_text(result, "original"), &outcome->hold);
+    outcome->unchecked = outcome->state == BATCH_RAISED && member_boolean(result, "replayed");
     /* Since this run began it was posted by a request of its own whose answer was lost; where none
      * was, by another run that is at work beside it. */
     const bool own = outcome->doubtful || caller_doubtful(run->console->caller);
     outcome->before = member_boolean(result, "replayed") &&
                       (!own || member_integer(result, "seq") <= run->begin_seq);
+    if (item.is_hold) {
+        hold_judge(run, outcome, result);
+    }
 }
 
 /* Calls with console->params. The messages of its end go to people: the summary follows. */
@@ -338,15 +370,24 @@ static enum client_exit refused_settle(struct batch_run *run, uint32_t index)
     return end;
 }
 
-/* The replay of a raise says nothing about its hold. */
-static void raise_settle(struct batch_run *run, struct batch_outcome *outcome)
+/* The outcome of a replayed raise is unknown while its hold cannot be read. */
+static enum client_exit raise_settle(struct batch_run *run, uint32_t index)
 {
+    const struct batch_item item = batch_file_item(run->file, index);
     struct reply reply;
     struct json_writer writer = console_params(run->console);
-    json_field_uuid(&writer, "id", &outcome->hold);
+    json_field_uuid(&writer, "id", &item.original);
     json_object_close(&writer);
-    outcome->ended =
-        run_call(run, "payment.get", &reply) == CALL_DONE && state_of(reply.result) != BATCH_HELD;
+    const enum call_end end = run_call(run, "payment.get", &reply);
+    if (end != CALL_DONE) {
+        (void)console_fail(run->console,
+                           "line %llu: the hold could not be read, and may have ended",
+                           (unsigned long long)item.line);
+        return end == CALL_REFUSED ? CLIENT_DONE : call_fail(run, end, &reply, 0);
+    }
+    run->outcomes[index].unchecked = false;
+    hold_judge(run, &run->outcomes[index], reply.result);
+    return CLIENT_DONE;
 }
 
 /* Settles what a request left open; *further says that there is something to send. */
@@ -363,9 +404,10 @@ static enum client_exit chunk_settle(struct batch_run *run, const struct chunk *
         if (end == CLIENT_DONE && outcome->state == BATCH_REFUSED_OLD) {
             end = refused_settle(run, i);
         }
-        if (end == CLIENT_DONE && outcome->state == BATCH_RAISED && outcome->before) {
-            raise_settle(run, outcome);
+        if (end == CLIENT_DONE && outcome->unchecked) {
+            end = raise_settle(run, i);
         }
+        outcome->state = outcome->unchecked ? BATCH_UNKNOWN : outcome->state;
         if (outcome->state == BATCH_MISMATCH || outcome->state == BATCH_REFUSED_OLD) {
             outcome->state = BATCH_REFUSED; /* nobody could say more */
         }
@@ -373,10 +415,73 @@ static enum client_exit chunk_settle(struct batch_run *run, const struct chunk *
     }
     for (uint32_t i = 0; i < run->file->items_count && run->atomic && *further; i++) {
         /* All go again: what was refused only because of another item may be posted now. */
-        const bool posted = run->outcomes[i].state == BATCH_POSTED;
-        run->outcomes[i].state = posted ? BATCH_POSTED : BATCH_OPEN;
+        if (run->outcomes[i].state != BATCH_POSTED && !run->outcomes[i].withheld) {
+            run->outcomes[i].state = BATCH_OPEN;
+        }
     }
     return end;
+}
+
+/* ---- an atomic file with holds ------------------------------------------------------------ */
+
+struct lookup {
+    struct batch_run *run;
+    enum client_exit end;
+};
+
+static void lookup_write(void *data, uint64_t number, struct buffer *params)
+{
+    const struct lookup *lookup = data;
+    const struct batch_item item = batch_file_item(lookup->run->file, (uint32_t)number);
+    char id[UUID_TEXT_BYTES];
+    uuid_format(&item.id, id); /* each line of a file with holds has its own */
+    write_format(params, "{\"id\":\"%s\",\"min_seq\":%lld}", id, (long long)lookup->run->begin_seq);
+}
+
+static bool lookup_read(void *data, uint64_t number, const struct reply *reply)
+{
+    struct lookup *lookup = data;
+    struct batch_outcome *outcome = &lookup->run->outcomes[number];
+    if (reply->result == NULL && !text_equal(reply->code, TEXT("not_found"))) {
+        lookup->end = call_fail(lookup->run, CALL_REFUSED, reply, 0);
+    }
+    outcome->withheld = reply->result == NULL;
+    outcome->unchecked = state_of(reply->result) == BATCH_RAISED;
+    if (text_equal(member_text(reply->result, "kind"), TEXT("hold"))) {
+        hold_judge(lookup->run, outcome, reply->result);
+    }
+    return lookup->end == CLIENT_DONE;
+}
+
+/* To the node, the replay of an ended hold is a success, so it would post the file's new lines. */
+static enum client_exit new_lines_withhold(struct batch_run *run)
+{
+    struct lookup lookup = {run, CLIENT_DONE};
+    const uint32_t count = run->file->items_count;
+    const struct ask ask = {.caller = run->console->caller,
+                            .method = "payment.get",
+                            .count = count,
+                            .write = lookup_write,
+                            .answer = lookup_read,
+                            .data = &lookup};
+    if (ask_run(&ask) != CALL_DONE && lookup.end == CLIENT_DONE) {
+        lookup.end = call_fail(run, CALL_UNREACHABLE, NULL, 0);
+    }
+    bool ended = false;
+    for (uint32_t i = 0; i < count && !ended && lookup.end == CLIENT_DONE; i++) {
+        lookup.end = run->outcomes[i].unchecked ? raise_settle(run, i) : CLIENT_DONE;
+        ended = run->outcomes[i].ended || run->outcomes[i].unchecked;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        struct batch_outcome *outcome = &run->outcomes[i];
+        if (ended && outcome->withheld) {
+            outcome_refuse(run, outcome, CODE_BATCH_ABORTED, "the hold of another line has ended");
+            outcome->withheld = true;
+        } else {
+            *outcome = (struct batch_outcome){.try = outcome->try};
+        }
+    }
+    return lookup.end;
 }
 
 /* ---- the file ----------------------------------------------------------------------------- */
@@ -435,6 +540,9 @@ enum client_exit batch_send(struct batch_run *run)
         run->outcomes[i].try = (struct batch_try){item.number, item.old ? BATCH_ATTEMPT_OLD : 0};
     }
     enum client_exit end = run_begin(run);
+    if (end == CLIENT_DONE && run->atomic && run->file->holds_count > 0) {
+        end = new_lines_withhold(run);
+    }
     run->progress = progress_begin("sending", items_count, "payments");
     while (end == CLIENT_DONE && run->done < items_count) {
         struct chunk chunk = {.first = run->done};

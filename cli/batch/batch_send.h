@@ -20,13 +20,11 @@ enum batch_state {
     BATCH_OPEN, /* surely not executed */
     BATCH_POSTED,
     BATCH_PENDING, /* waits for approval: no further attempt is made at it */
-    /* A hold as it stands now, or its release: */
+    /* An open hold, or a change of one: */
     BATCH_HELD,
-    BATCH_CAPTURED,
     BATCH_RAISED,
     BATCH_LOWERED,
     BATCH_RELEASED,
-    BATCH_EXPIRED,
     BATCH_REFUSED,
     BATCH_UNKNOWN, /* maybe executed: sent again it has an outcome */
     /* While a request is judged: */
@@ -37,12 +35,13 @@ enum batch_state {
 struct batch_outcome {
     uint8_t state;        /* enum batch_state */
     bool before;          /* posted or refused before this run */
-    bool ended;           /* a replayed hold that reserves nothing any more, or a raise of one */
+    bool ended;           /* refused since it replays a hold that has ended, or a raise of one */
+    bool withheld;        /* not sent, since such a line is in its atomic file */
     bool doubtful;        /* an earlier request with this id may have been executed */
     bool taken;           /* refused since its id is that of another payment, which may be posted */
     bool rejected;        /* by somebody's word: that is no reason which could be mended */
     bool conflicts;       /* refused since another payment has its reference */
-    struct uuid hold;     /* of a raise */
+    bool unchecked;       /* a replayed raise, which says nothing about its hold */
     struct batch_try try; /* whose outcome this is */
     uint32_t refused;     /* so many attempts under the item's own number were refused before */
     uint32_t followed;    /* of the first of equal items: how many dropped ones were looked at */
@@ -74,12 +73,15 @@ struct batch_run {
 enum client_exit batch_send(struct batch_run *run);
 void batch_run_deinit(struct batch_run *run);
 
+/* The message for a line whose hold has this status, or NULL if that hold has not ended. */
+const char *batch_hold_ended(struct text status);
+
 /* As a line's `status` is printed: "posted", "held", "unsent". */
 const char *batch_state_name(enum batch_state state);
 
 static inline bool batch_state_of_hold(enum batch_state state)
 {
-    return state >= BATCH_HELD && state <= BATCH_EXPIRED;
+    return state >= BATCH_HELD && state <= BATCH_RELEASED;
 }
 
 /* The error of a refused or unknown item; "" where there is none. Borrowed from the run. */

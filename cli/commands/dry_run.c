@@ -113,7 +113,6 @@ struct dry_batch {
     uint8_t *fates;        /* enum line_fate of each line */
     struct dry_parts parts;
     bool too_large;     /* the last part had too many legs */
-    uint64_t ended;     /* holds that were sent before */
     uint64_t forbidden; /* the first line that the user may not simulate, but might pay; or 0 */
 };
 
@@ -175,10 +174,6 @@ static void line_add(struct dry_batch *dry, uint32_t index, const struct value *
     if (dry->forbidden == 0 && !before && text_equal(code, TEXT("not_allowed"))) {
         dry->forbidden = batch_file_item(dry->run->file, index).line;
     }
-    if (text_equal(member_text(result, "kind"), TEXT("hold")) &&
-        hold_ended(member_text(result, "would"))) {
-        dry->ended++;
-    }
     if (end != CLIENT_DONE && !text_equal(code, TEXT("batch_aborted"))) {
         char text[REFUSAL_TEXT_BYTES];
         row_add(dry, index,
@@ -239,6 +234,31 @@ static enum client_exit part_simulate(struct dry_batch *dry, uint32_t first, uin
     return end;
 }
 
+/* Refuses the lines that would replay a hold that has ended, or a raise of one. */
+static enum client_exit holds_check(struct dry_batch *dry)
+{
+    struct console *console = dry->run->console;
+    for (uint32_t i = 0; i < dry->run->file->items_count; i++) {
+        const struct batch_item item = batch_file_item(dry->run->file, i);
+        if (dry->fates[i] != LINE_ACCEPTED_BEFORE || !(item.is_hold || item.is_raise)) {
+            continue;
+        }
+        struct reply reply;
+        struct json_writer writer = console_params(console);
+        json_field_uuid(&writer, "id", item.is_raise ? &item.original : &item.id);
+        json_object_close(&writer);
+        const enum client_exit end = console_call(console, "payment.get", &reply);
+        if (end != CLIENT_DONE) {
+            return end;
+        }
+        const char *message = batch_hold_ended(member_text(reply.result, "status"));
+        if (message != NULL) {
+            line_refuse(dry, i, "hold_ended", message);
+        }
+    }
+    return CLIENT_DONE;
+}
+
 static enum client_exit lines_simulate(struct dry_batch *dry)
 {
     const uint32_t count = dry->run->file->items_count;
@@ -259,6 +279,7 @@ static enum client_exit lines_simulate(struct dry_batch *dry)
         }
     }
     progress_clear(&progress);
+    end = end == CLIENT_DONE ? holds_check(dry) : end;
     return end == CLIENT_DONE && dry->parts.count > 1 ? dry_parts_check(&dry->parts) : end;
 }
 
@@ -294,7 +315,6 @@ static enum client_exit verdict_print(struct dry_batch *dry)
                       counts[LINE_REFUSED]);
     }
     (void)fflush(console->out);
-    ended_holds_warn(console, dry->ended);
     if (dry->forbidden > 0) {
         (void)console_fail(console,
                            "warning: the real run can differ: this key cannot simulate line %llu, "

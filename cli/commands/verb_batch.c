@@ -297,7 +297,6 @@ static enum client_exit batch_notice(struct console *console, const struct batch
         (void)fprintf(console->errors, "amounts are minor units: line %llu pays %s %s\n",
                       (unsigned long long)example->line, amount, example->currency);
     }
-    batch_gaps_print(file, console->errors);
     uint32_t equal = 0;
     uint64_t line = 0;
     for (uint32_t i = 0; i < file->items_count; i++) {
@@ -319,10 +318,10 @@ static enum client_exit batch_notice(struct console *console, const struct batch
 
 struct counts {
     uint64_t posted, posted_before, pending, holds, refused, refused_before, unknown, unsent;
-    uint64_t holds_ended;     /* of the holds */
     uint64_t refused_derived; /* of the refused ones: what --again tries */
     uint64_t taken;           /* and what must not be tried under another id */
     uint64_t conflicts;       /* and what another id does not help */
+    uint64_t ended;           /* and what was accepted, but reserves nothing now */
     uint64_t own_ids;         /* and what needs a new id from its sender */
 };
 
@@ -341,10 +340,11 @@ static struct counts batch_count(const struct batch_run *run)
         counts.unknown += outcome->state == BATCH_UNKNOWN ? 1 : 0;
         counts.unsent += outcome->state == BATCH_OPEN ? 1 : 0;
         counts.holds += batch_state_of_hold((enum batch_state)outcome->state) ? 1 : 0;
-        counts.holds_ended += outcome->ended ? 1 : 0;
+        counts.ended += outcome->ended ? 1 : 0;
         counts.taken += refused && outcome->taken ? 1 : 0;
         counts.conflicts += refused && outcome->conflicts ? 1 : 0;
-        if (refused && !outcome->taken && !outcome->conflicts && !outcome->rejected) {
+        if (refused && !outcome->taken && !outcome->conflicts && !outcome->rejected &&
+            !outcome->ended && !outcome->withheld) {
             *(batch_file_item(run->file, i).derived ? &counts.refused_derived : &counts.own_ids) +=
                 1;
         }
@@ -389,9 +389,6 @@ static void batch_print_json(const struct batch_run *run, const struct counts *c
     }
     if (counts->holds > 0) {
         json_field_unsigned(&writer, "holds", counts->holds);
-    }
-    if (counts->holds_ended > 0) {
-        json_field_unsigned(&writer, "holds_ended", counts->holds_ended);
     }
     json_field_unsigned(&writer, "refused", counts->refused);
     json_field_unsigned(&writer, "refused_before", counts->refused_before);
@@ -459,7 +456,11 @@ static enum client_exit refusals_print(const struct batch_run *run)
 static void advice_print(const struct batch_run *run, const struct counts *counts)
 {
     FILE *errors = run->console->errors;
-    ended_holds_warn(run->console, counts->holds_ended);
+    if (counts->ended > 0) {
+        (void)fprintf(errors,
+                      "lines with hold_ended were accepted before, and may be captured: check "
+                      "with payledger payment get ID, and remove them from the file\n");
+    }
     if (counts->unknown + counts->unsent > 0) {
         (void)fprintf(errors, "run the same command again to resume: nothing is paid twice\n");
     }

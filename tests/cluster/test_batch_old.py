@@ -105,7 +105,8 @@ async def what_that_release_accepted_needs_no_edit(run):
 @case()
 async def a_user_with_a_rate_gets_through_the_lookups(run):
     batch = Batch(await run.started(nodes=1)).setup()
-    made = batch.json("user", "create", "bot", "--accounts", batch.bank, "--rate", "20")
+    made = batch.json("user", "create", "bot", "--role", "pay", "--accounts", batch.bank,
+                      "--rate", "20")
     rows = [batch.row("1.00")] * 610  # with their lookups, more than the burst of 1,200
     batch.write(*rows)
     send_old(batch, rows[:3])

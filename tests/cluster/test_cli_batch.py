@@ -128,11 +128,11 @@ async def what_was_refused_or_paid_back_may_be_edited(run):
     assert batch.send() == (1, 1, 0, 0)
     payments = batch.json("history", batch.alice)["payments"]
     assert len({one["id"][:13] for one in payments}) == 1, payments
-    batch.run("refund", payments[0]["id"], "1.00 " + batch.currency)
+    batch.run("refund-amount", payments[0]["id"], "1.00 " + batch.currency)
     batch.write(batch.row("5.00"), batch.row("8.00"))
     done = batch.run("batch", batch.path, "--name", batch.name, status=USAGE)
     assert "nothing was sent" in done.stderr, done
-    batch.run("refund", payments[0]["id"])
+    batch.run("refund-all", payments[0]["id"])
     assert batch.send() == (1, 1, 0, 0)
     assert batch.posted(batch.alice) == 1300
 
@@ -143,7 +143,7 @@ async def what_was_paid_back_keeps_its_reference(run):
     head, reference = HEAD + ",reference", fresh("salary-")
     batch.write(batch.row("5.00", tail="," + reference), head=head)
     assert batch.send() == (1, 0, 0, 0)
-    batch.run("refund", reference)
+    batch.run("refund-all", reference)
     batch.write(batch.row("5.50", tail="," + reference), head=head)
     advice = batch.run("batch", batch.path, "--name", batch.name, status=REFUSED).stderr
     assert "needs a different one" in advice and "--again" not in advice, advice

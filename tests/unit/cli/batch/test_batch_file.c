@@ -69,7 +69,7 @@ static void test_csv_amounts_become_minor_units(void **state)
     (void)state;
     check_ok(parse("\xef\xbb\xbfid,debit,credit,amount,currency,reference,valid_until\r\n" ID
                    ",alice,shop,19.99,EUR,\"a \"\"b\"\", c\",2026-11-23T10:15:30Z\r\n\n" OTHER_ID
-                   ",alice,shop,7.00,EUR,,",
+                   ",alice,shop,7.00,EUR,,2026-11-24T00:00:00Z",
                    NULL));
     assert_int_equal(file.items_count, 2);
     check_json(0, 2,
@@ -79,7 +79,7 @@ static void test_csv_amounts_become_minor_units(void **state)
     check_json(1, 4,
                "{\"id\":\"" OTHER_ID
                "\",\"debit\":\"alice\",\"credit\":\"shop\",\"amount\":\"700\","
-               "\"currency\":\"EUR\"}");
+               "\"currency\":\"EUR\",\"valid_until\":\"2026-11-24T00:00:00.000000000Z\"}");
     batch_file_deinit(&file);
 }
 
@@ -145,7 +145,7 @@ static void test_a_line_is_known_by_what_it_pays(void **state)
     assert_int_equal(
         ids_of(CSV_HEAD "ea,b,5.00,EUR,\nea,b,6.00,EUR,\nea,b,5.00,EUR,r\n", "may", ids), 3);
     /* Moved, inserted, with other columns and notes. */
-    assert_int_equal(ids_of("amount,debit,credit,currency,reference,valid_until\r\n"
+    assert_int_equal(ids_of("amount,debit,credit,currency,reference,effective_at\r\n"
                             "6.00,ea,b,EUR,,\r\n\r\n7.00,ea,b,EUR,,\r\n"
                             "\"5.00\",ea,b,EUR,r,2026-11-23T10:15:30Z\r\n5.00,ea,b,EUR,,",
                             "may", other),

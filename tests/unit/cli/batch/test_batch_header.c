@@ -76,7 +76,7 @@ static void test_ordinary_forms(void **state)
     static const char *const forms[] = {
         "DEBIT , Credit,\"Amount\", Currency ,Reference\n a , b,\t1500.50 , eur, \"r 1\" \n",
         "sep=;\r\ndebit;credit;amount;currency;reference\r\na;b;1.500,50;EUR;r 1\r\n",
-        "debit\tcredit\tamount\tcurrency\treference\tValid until\na\tb\t1500,5\tEUR\tr 1\n",
+        "debit\tcredit\tamount\tcurrency\treference\tEffective at\na\tb\t1500,5\tEUR\tr 1\n",
         "Payouts, 2026,,,\n,,,\n,debit,credit,,amount,currency,reference,\n,,\n,a,b,,1500.5,EUR,r "
         "1,,\n,,",
         HEADER "a,b,\"1,500.50\",EUR,\"r 1\"",
