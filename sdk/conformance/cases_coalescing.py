@@ -109,7 +109,8 @@ async def wide_refunds_keep_their_balances(t):
     wide = call("pay", {"id": new_id(), "legs": [
         {"debit": t.bank, "credit": t.shop, "amount": 1000}] * 64})
     value(await client.one(wide))
-    refunds = [call("refund", {"id": new_id(), "refund": wide["params"]["id"], "amounts": [1] * 64})
+    refunds = [call("refund_amount",
+                    {"id": new_id(), "refund": wide["params"]["id"], "amounts": [1] * 64})
                for _ in range(count)]
     assert all(value(one)["balances"] for one in await client.all(refunds))
     assert max(len(ids_of(one)) for one in proxy.requests) == 64  # 4,096 legs

@@ -40,7 +40,7 @@ WRONG_TS = """
 // @ts-expect-error an amount is a bigint
 await client.pay({ id, debit: 'a', credit: 'b', amount: 1 })
 // @ts-expect-error a hold needs hold_seconds
-await client.hold({ id, debit: 'a', credit: 'b', amount: 1n })
+await client.reserve({ id, debit: 'a', credit: 'b', amount: 1n })
 """
 WRONG_PYTHON = """
 client.pay(id=new_id(), amount=1.5)  # type: ignore[arg-type]

@@ -152,8 +152,8 @@ import os, sys
 from payledger import Client, Refused
 sys.stderr = sys.stdout
 client, shop = Client(), os.environ["SHOP"]
-for at, final in ((1798761600, None), (1798761600, None), (1798848000, False)):
-    assert client.account.get(id=shop, at=at, final=final)["provisional"]
+for name, final in (("at", None), ("at", None), ("effective_before", False)):
+    assert client.account.get(id=shop, final=final, **{name: "2200-01-01T00:00:00Z"})["provisional"]
 try:
     list(client.account.statement(id=shop, to="2200-01-01T00:00:00Z", final=True))
 except Refused as error:
@@ -162,35 +162,25 @@ except Refused as error:
 import { Client } from 'payledger'
 console.warn = console.log
 const client = new Client(), id = process.env.SHOP
-for (const [at, final] of [[1798761600], [1798761600], [1798848000, false]]) {
-  if (!(await client.account.get({ id, at, final })).provisional) process.exit(1)
+for (const [name, final] of [['at'], ['at'], ['effective_before', false]]) {
+  const account = await client.account.get({ id, final, [name]: '2200-01-01T00:00:00Z' })
+  if (!account.provisional) process.exit(1)
 }
 await client.account.statement({ id, to: '2200-01-01T00:00:00Z', final: true }).pages().next()
   .catch((error) => console.log(error.code))
 """)
     warning, code = output.splitlines()
-    assert "account.get" in warning and "2027-01-01T00:00:00Z" in warning, output
+    assert "account.get" in warning and "can still change" in warning, output
     assert code == "point_not_reached"
     proxy, client = await t.behind()
     await client.one(call("account.get", {"id": t.shop, "final": False}))
     assert proxy.requests[0]["params"] == {"id": t.shop}
 
 
-@case(once_a_language, full=True)
-async def follow_from_a_unix_time_gets_a_warning(t):
-    output = await t.script("""
-import logging, os
-from payledger import Client
-handler = logging.Handler(logging.WARNING)
-handler.emit = lambda record: (print(record.getMessage(), flush=True), os._exit(0))
-logging.getLogger("payledger").addHandler(handler)
-list(Client().follow(from_=1798761600))
-""" if t.target.python else """
-import { Client } from 'payledger'
-console.warn = (text) => { console.log(text); process.exit() }
-await new Client().follow({ from: 1798761600 }).pages().next()
-""")
-    assert "2027-01-01T00:00:00Z" in output, output
+@case()
+async def follow_from_a_unix_time_fails(t):
+    failed(await (await t.client()).iterate(call("follow", {"from": 1798761600})), "Refused",
+           "point_not_reached", says="2027-01-01T00:00:00Z")
 
 
 @case(lambda target: target.name == "python-sync", quick=True)

@@ -49,6 +49,66 @@ async def doubt_outlasts_a_revoked_key(t):
         failed(await client.one(t.pay()), "Refused", "key_unknown")
 
 
+@case(quick=True)
+async def a_retry_never_undoes_a_later_freeze(t):
+    async def freeze():
+        return (await t.ledger.ask("account.update", id=t.shop, state="frozen"))["changed_seq"]
+
+    async def unfreeze(*rules, **more):
+        """The first call opens a connection, on which an HTTP library might retry by itself."""
+        proxy, client = await t.behind(passing, *rules, passing)
+        update = call("account.update", {"id": t.shop, "state": "open", **more})
+        _, outcome = await client.all([call("ledger.info"), update], 1)
+        state = (await t.ledger.ask("account.get", id=t.shop))["state"]
+        return outcome, state, len(proxy.requests) - 1
+
+    def frozen_before(fault):
+        async def rule(_request, forward):
+            await forward()
+            await freeze()
+            return fault
+        return rule
+    for fault in (DROP, 502, error("unknown")):
+        await freeze()
+        outcome, *rest = await unfreeze(frozen_before(fault))
+        assert rest == ["frozen", 1], (fault, rest)
+        failed(outcome, "OutcomeUnknown", says="read the current state")
+    outcome, *rest = await unfreeze(frozen_before(DROP), if_seq=await freeze())
+    failed(outcome, "OutcomeUnknown", "changed_meanwhile")
+    assert rest == ["frozen", 2], rest
+    for rule, more in ((after(DROP), {"if_seq": await freeze()}),
+                       (instead(error("no_leader")), {})):
+        outcome, *rest = await unfreeze(rule, **more)
+        assert (value(outcome)["state"], *rest) == ("open", "open", 2), (outcome, rest)
+
+
+@case()
+async def no_other_update_is_repeated_in_doubt(t):
+    for method in ("user.update", "mandate.update", "rule.update", "period.set", "access.set",
+                   "cluster.add", "cluster.remove", "cluster.lead"):
+        proxy, client = await t.behind(instead(DROP), instead(error("not_allowed")))
+        failed(await client.one(call(method, {"if_seq": None, "some": 1}, raw=True)),
+               "OutcomeUnknown", "unreachable")
+        assert len(proxy.requests) == 1, method
+    if t.target.sees_connects:
+        client = await t.client(t.url(t.world.dead_port), t.ledger.urls(t.target.scheme)[0],
+                                in_order=True)
+        value(await client.one(call("account.update", {"id": t.shop, "state": "frozen"})))
+
+
+@case(real_timeouts=True)
+async def a_slow_update_is_awaited_and_not_repeated(t):
+    gate = Gate()
+    (proxy, client), (clock, payer) = await t.behind(gate), await t.behind(gate)
+    update = client.all([call("account.update", {"id": t.shop, "overdraft": 5})])
+    await proxy.saw(1)
+    payment = payer.all([t.pay()])
+    await clock.saw(2)  # the time limit of an attempt has passed
+    gate.open()
+    assert value((await update)[0])["overdraft"] == 5 and len(proxy.requests) == 1
+    value((await payment)[0])
+
+
 @case()
 async def only_a_proof_avoids_doubt(t):
     faults = [(one, "OutcomeUnknown") for one in (DROP, TRUNCATE, 502, 503, error("unknown"))]

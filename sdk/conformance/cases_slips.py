@@ -1,7 +1,11 @@
 """Ordinary slips: no omission selects the strongest action, and success means that it is so."""
+from datetime import datetime, timedelta, timezone
+
+from cases_omissions import rejected
 from cases_values import apply
+from cluster import slow, wait_until
 from proxy import error, instead, passing
-from world import call, case, failed, new_id, new_key, once_a_language, scripted, value
+from world import call, case, failed, new_id, value
 
 
 def about(earlier, method, **more):
@@ -10,22 +14,11 @@ def about(earlier, method, **more):
     return call(method, {"id": new_id(), field: earlier["params"]["id"], **more})
 
 
-async def rejected(t, client, one, says):
-    """Calls in sequence, because only then does the Java driver report what a call throws."""
-    outcome, _ = await client.all([one, call("ledger.info")], 1)
-    failed(outcome, "ValueError" if t.target.compiled else "TypeError", says=says)
-
-
-async def warnings(t):
-    return [text for text in value(await t.driver.send("warnings")) if "; use " in text]
-
-
 @case(quick=True)
 async def a_missing_amount_never_means_everything(t):
     client = await t.client()
     sale, hold = t.pay(amount=500), call("reserve", t.fields(amount=500, hold_seconds=600))
     await client.all([sale, hold])
-    await warnings(t)
     for earlier, verb, more in ((sale, "refund", {}), (hold, "capture", {"keep": True})):
         await rejected(t, client, about(earlier, f"{verb}_amount"), "needs an amount")
         if t.target.language != "java":  # there, these two cannot be written
@@ -36,7 +29,6 @@ async def a_missing_amount_never_means_everything(t):
                  about(earlier, f"{verb}_all")]
         assert [value(one)["legs"][0]["amount"] for one in await client.all(steps, 1)] == \
             [5, 6, 489]
-    assert not await warnings(t)
 
 
 @case()
@@ -81,128 +73,46 @@ async def expiring_credit_is_spent_first(t):
 
 
 @case()
-async def deprecated_methods_work_and_warn(t):
-    client, hold = await t.client(), call("hold", t.fields(amount=500, hold_seconds=600))
-    await warnings(t)
-    capture = about(hold, "capture")
-    steps = [hold, capture, about(capture, "refund"), hold, hold]
-    results = [value(one) for one in await client.all(steps, 1)]
-    assert [one["legs"][0]["amount"] for one in results[1:3]] == [500, 500]
-    assert results[3]["status"] == "captured"
-    assert [text.split("; use ")[1][:6].lower() for text in await warnings(t)] == \
-        ["captur", "refund", "reserv"]
-
-
-@case(scripted)
-async def an_item_with_a_null_amount_gets_a_warning(t):
-    client = await t.client()
-    await warnings(t)
-    for more, count in (({}, 0), ({"amount": None, "amounts": [1]}, 0), ({"amount": None}, 1)):
-        value(await client.one(call("payment.batch", {
-            "mode": "independent", "items": [{"id": new_id(), "refund": new_id(), **more}]})))
-        assert len(await warnings(t)) == count, more
-
-
-@case(lambda target: target.language != "go")
-async def a_raw_call_with_a_null_gets_a_warning(t):
-    for field, fields in (("amount", {"id": new_id(), "refund": new_id()}),
-                          ("hold_seconds", t.fields(amount="1"))):
-        await warnings(t)
-        await (await t.client()).one(call("payment.create", {**fields, field: None}, raw=True))
-        texts = await warnings(t)
-        assert len(texts) == 1 and field in texts[0], (field, texts)
-
-
-@case()
-async def a_null_that_allows_more_gets_a_warning(t):
-    """Java cannot pass null for a number, and in Go only a sweep and an update can show it."""
-    user, _ = await t.user()
-    sweep = {**t.fields(amount=90, up_to=True), "total": None}
-    hold = {**t.fields(), "hold_seconds": None}
-    for languages, field, method, fields in (
-            ("go", "total", "pay", sweep),
-            ("go", "total", "reserve", {**sweep, "hold_seconds": 9}),
-            ("go", "total", "payment.create", sweep),
-            ("go java", "total", "payment.batch", {"mode": "independent", "items": [sweep]}),
-            ("java", "hold_seconds", "payment.batch", {"mode": "independent", "items": [hold]}),
-            ("", "hold_seconds", "payment.create", hold),
-            ("java", "conditions", "pay", {**t.fields(), "conditions": None}),
-            ("", "min", "pay", t.fields(conditions=[{"account": t.bank, "min": None, "max": 9}])),
-            ("go java", "may", "user.update", {"id": user, "may": None}),
-            ("java", "until", "key.create",
-             {"user": user, "fingerprint": new_id().replace("-", "") * 2, "until": None})):
-        if not t.target.compiled or t.target.language in languages:
-            await warnings(t)
-            await (await t.client()).one(call(method, fields))
-            texts = await warnings(t)
-            assert len(texts) == 1 and field in texts[0].lower(), (method, field, texts)
-    client = await t.client()
-    await client.all([call("pay", {**sweep, "total": 30}), t.pay(),
-                      call("user.update", {"id": user, "may": []})], 1)
-    assert not await warnings(t)
-
-
-@case()
 async def a_batch_names_its_ended_holds(t):
     client = await t.client()
     ended, held = (call("reserve", t.fields(hold_seconds=600)) for _ in range(2))
     release = about(ended, "release")
     await client.all([ended, held, release], 1)
+
+    async def summary(mode, results, *calls):
+        batch = value(await client.one(call("payment.batch", {
+            "mode": mode, "results": results, "items": [one["params"] for one in calls]})))
+        return batch.get("ended", []), batch["posted"], [
+            (one["index"], one["error"]["data"]["code"], one["error"]["data"]["status"])
+            for one in batch.get("refused", [])]
     for results in ("all", "refused"):
-        client = await t.client()
-        await warnings(t)
-        for calls, indexes in (([held, release], []), ([held, ended, release], [1])):
-            batch = value(await client.one(call("payment.batch", {
-                "mode": "independent", "results": results,
-                "items": [one["params"] for one in calls]})))
-            assert (batch.get("ended", []), batch["posted"]) == (indexes, len(calls)), batch
-            assert len(await warnings(t)) == len(indexes)
-
-
-@case(lambda target: target.name == "python-sync")
-async def deprecations_are_marked_and_raise_no_python_warning(t):
-    assert await t.script("""
-import warnings
-warnings.simplefilter("error")
-from payledger import AsyncClient, Client, Refused, new_id
-for kind in (Client, AsyncClient):
-    print(*(name for name in dir(kind) if hasattr(getattr(kind, name), "__deprecated__")))
-with Client() as client:
-    try:
-        client.refund(id=new_id(), refund=new_id(), amount=1)
-    except Refused as error:
-        print(error.code)
-""") == "capture hold raise_ refund\n" * 2 + "payment_not_found\n"
+        assert await summary("independent", results, held, release) == ([], 2, [])
+        assert await summary("independent", results, held, ended, release) == \
+            ([1], 2, [(1, "hold_ended", "released")])
+    fee, hold = t.pay(), call("reserve", t.fields(hold_seconds=600))
+    assert await summary("atomic", "all", fee, hold) == ([], 2, [])
+    value(await client.one(about(hold, "release")))
+    assert await summary("atomic", "refused", fee, hold) == ([1], 2, [])
+    assert "has ended" in value(await t.driver.send("warnings"))[-1]
 
 
 @case()
-async def an_omission_that_allows_more_gets_a_warning(t):
-    user, _ = await t.user()
-    limit = {"debit": f"{t.prefix}:unused", "currency": "EUR", "max": 5, "per": "day"}
-    mandate = {**limit, "holder": user, "credit": "*"}
-    rule = {**limit, "approvers": [user, (await t.user())[0]], "need": 2}
-    sale, hold = t.pay(amount=500), call("reserve", t.fields(amount=500, hold_seconds=600))
-    await (await t.client()).all([sale, hold])
-    await warnings(t)
-    for method, fields, omitted in (
-            ("user.create", {"role": "read"}, ["role"]),
-            ("mandate.create", mandate, ["max", "per"]),
-            ("mandate.create", mandate, ["per"]),
-            ("mandate.create", mandate, ["credit"]),
-            ("rule.create", rule, ["per"]),
-            ("rule.create", rule, ["need"]),
-            ("payment.create", {"refund": sale["params"]["id"], "amount": 5}, ["amount"]),
-            ("payment.create", {"capture": hold["params"]["id"], "amount": 5, "keep": True},
-             ["amount", "keep"])):
-        client = await t.client()
-        for names in ([], omitted):
-            rest = {name: one for name, one in fields.items() if name not in names}
-            made = value(await client.one(call(method, {"id": new_id(), **rest})))
-            texts = await warnings(t)
-            assert len(texts) == bool(names), (method, names, texts)
-            assert all(f"{method} without {omitted[0]} " in text for text in texts), texts
-            if "currency" in fields:
-                await t.ledger.ask(method.replace("create", "end"), id=made["id"])
+async def an_ended_rule_or_mandate_is_not_created_again(t):
+    client, (user, _) = await t.client(), await t.user()
+    limit = {"debit": t.bank, "currency": "EUR", "max": 1000, "per": "day"}
+    for kind, fields in (("rule", limit), ("mandate", {**limit, "holder": user})):
+        create = call(f"{kind}.create", {"id": f"{t.prefix}:{kind}", **fields})
+        steps = [create, create, call(f"{kind}.end", {"id": create["params"]["id"]})]
+        assert [value(one)["ended"] for one in await client.all(steps, 1)] == [False, False, True]
+        for one in (create, {**create, "raw": True}):
+            failed(await client.one(one), "Refused", "ended", says="choose a new id")
+    until = datetime.now(timezone.utc) + timedelta(seconds=slow(2))
+    create["params"].update(id=f"{t.prefix}:brief", until=until.isoformat())
+
+    async def expired():
+        outcome = await client.one(create)
+        return outcome if "error" in outcome else None
+    failed(await wait_until("the mandate's expiry", 20, expired), "Refused", "ended")
 
 
 @case()
@@ -237,7 +147,7 @@ async def a_batch_names_its_refused_and_pending_items(t):
     value(await client.one(call("pay", paid)))
     approver, _ = await t.user()
     await t.ledger.ask("rule.create", id=t.prefix, debit=t.bank, currency="EUR", max="50",
-                       approvers=[approver])
+                       per="payment", approvers=[approver])
 
     async def summary(mode, results, *items):
         batch = value(await client.one(
@@ -271,21 +181,6 @@ async def a_client_with_its_own_key_uses_no_other(t):
         failed((await t.open(own=[key]))[1], "ValueError", says="key is empty")
     _, key = await t.user(role="read")
     failed(await (await t.client(own=[key])).one(t.pay()), "Refused", "not_allowed")
-
-
-@case(once_a_language)
-async def a_key_that_falls_back_gets_a_warning(t):
-    program = """
-import logging, sys
-from payledger import Client
-logging.basicConfig(stream=sys.stdout)
-Client(), Client(key=""), Client(key={}.get("tenant"))
-""" if t.target.python else """
-import { Client } from 'payledger'
-console.warn = console.log
-for (const options of [{}, { key: '' }, { key: undefined }]) new Client(options)
-"""
-    assert (await t.script(program, PAYLEDGER_KEY=new_key())).count("falls back") == 1
 
 
 @case(lambda target: target.language != "go")  # slips_test.go has the same for invalid UTF-8

@@ -144,12 +144,12 @@ async def bad_input_sends_nothing(t):
     bad = [(t.pay(amount=one), "TypeError", "amount must be") for one in (19.99, "1999", True)]
     bad += [
         (call("pay", {"id": new_id(), "legs": [leg]}), "TypeError", "legs[0].amount"),
-        (call("refund", {"id": new_id(), "refund": new_id(), "amounts": [1, 2.5]}), "TypeError",
-         "amounts[1]"),
+        (call("refund_amount", {"id": new_id(), "refund": new_id(), "amounts": [1, 2.5]}),
+         "TypeError", "amounts[1]"),
         (t.pay(id=None), "TypeError", "id"), (t.pay(id="order-7"), "ValueError", "UUID"),
         (t.pay(hold_seconds=60), "TypeError", "hold_seconds"),
-        (call("hold", t.fields(hold_seconds=None)), "TypeError", "hold_seconds"),
-        (call("hold", t.fields(hold_seconds={"$float": "NaN"})), "ValueError", "finite"),
+        (call("reserve", t.fields(hold_seconds=None)), "TypeError", "hold_seconds"),
+        (call("reserve", t.fields(hold_seconds={"$float": "NaN"})), "ValueError", "finite"),
         (call("release", {"id": new_id(), "release": new_id(), "amount": 1}), "TypeError",
          "amount"),
         (t.pay(metadata={"text": "x" * (4 << 20)}), "ValueError", "4 MiB"),
@@ -188,9 +188,10 @@ async def holds_are_raised_and_captured_in_parts(t):
     client = await t.client()
     fields = t.fields(amount=50, hold_seconds=600)
     hold = {**fields, "conditions": [{"account": fields["credit"], "min": -5, "max": 10 ** 20}]}
-    steps = [call("hold", hold),
-             call("raise", {"id": new_id(), "raise": hold["id"], "amount": 7}),
-             call("capture", {"id": new_id(), "capture": hold["id"], "amount": 20, "keep": True}),
+    steps = [call("reserve", hold),
+             call("reserve_more", {"id": new_id(), "raise": hold["id"], "amount": 7}),
+             call("capture_amount", {"id": new_id(), "capture": hold["id"], "amount": 20,
+                                     "keep": True}),
              call("pay", {"id": new_id(), "debit": fields["credit"], "credit": fields["debit"],
                           "amount": 9, "up_to": True, "total": 8})]
     results = [value(one) for one in await client.all(steps, 1)]
@@ -201,18 +202,20 @@ async def holds_are_raised_and_captured_in_parts(t):
 @case(quick=True)
 async def wrappers_return_only_what_is_posted(t):
     client = await t.client()
-    first, second = (call("hold", t.fields(amount=50, hold_seconds=600)) for _ in range(2))
+    first, second = (call("reserve", t.fields(amount=50, hold_seconds=600)) for _ in range(2))
     assert [value(one)["status"] for one in await client.all([first, second])] == ["held"] * 2
-    capture = call("capture", {"id": new_id(), "capture": first["params"]["id"], "amount": 40})
+    capture = call("capture_amount",
+                   {"id": new_id(), "capture": first["params"]["id"], "amount": 40})
+    refund = {"id": new_id(), "refund": capture["params"]["id"]}
     steps = [capture, call("release", {"id": new_id(), "release": second["params"]["id"]}),
-             call("refund", {"id": new_id(), "refund": capture["params"]["id"], "amount": 5}),
-             first]
+             call("refund_amount", {**refund, "amount": 5}),
+             call("payment.create", first["params"])]
     assert [value(one)["status"] for one in await client.all(steps, 1)] == \
         ["posted", "released", "posted", "captured"]
     approver, _ = await t.user()
     await t.ledger.ask("rule.create", id=t.prefix, debit=f"{t.prefix}:*", currency="EUR", max="0",
-                       approvers=[approver])
-    for one in (t.pay(), call("refund", {"id": new_id(), "refund": capture["params"]["id"]})):
+                       per="payment", approvers=[approver])
+    for one in (t.pay(), call("refund_all", {**refund, "id": new_id()})):
         outcome = failed(await client.one(one), "Pending")
         assert (outcome["result"]["status"], outcome["id"]) == ("pending", one["params"]["id"])
     assert value(await client.one(call("payment.create", t.fields())))["status"] == "pending"

@@ -28,8 +28,8 @@ MUTANTS = {
         ("metadata is not converted", "node-http | json.js | key !== 'metadata' | true",
          'python | _json.py | inner not in ("metadata", "original_metadata") | True')],
     "a_missing_amount_never_means_everything": [
-        ("a part needs its amount", "node-http | wrappers.js | name === 'refundAmount' | false",
-         'python | _wrappers.py | "amount" in fields | True')],
+        ("a part needs its amount", "node-http | checks.js | name === 'refundAmount' | false",
+         'python | _checks.py | fields.get("amount") is not None | True')],
     "a_reservation_succeeds_only_while_it_is_held": [
         ("an ended hold fails", "node-http | wrappers.js | name === 'reserve' | false",
          'python | _wrappers.py | name == "reserve" | False'),
@@ -38,16 +38,41 @@ MUTANTS = {
     "a_batch_names_its_refused_and_pending_items": [
         ("a batch is tallied", "node-http | wrappers.js | !batch.results | true",
          'python | _wrappers.py | "results" in batch | False')],
-    "a_null_that_allows_more_gets_a_warning": [
-        ("a null gets a warning", "node-http | wrappers.js | name in one | false",
-         "python | _wrappers.py | one.get(name, 0) is None | False")],
+    "a_null_that_would_allow_more_sends_nothing": [
+        ("a null is rejected", "node-http | checks.js | name in fields | false",
+         "python | _checks.py | fields.get(name, 0) is None | False"),
+        ("items are checked", "node-http | checks.js | 'items', | ",
+         'python | _checks.py | "items", | ')],
+    "an_explicit_undefined_counts_as_null": [
+        ("undefined is null", "node-http | checks.js | (fields[name] ?? null) | fields[name]")],
+    "a_null_key_selects_no_other": [
+        ("a null key is rejected", "node-http | options.js | 'key' in options | false",
+         "python | _settings.py | if key is None: | "
+         "key = OMITTED if key is None else key\n        if False:")],
+    "a_default_that_would_allow_more_must_be_stated": [
+        ("several approvers need a number", "node-http | checks.js | length > 1 | length > 9",
+         "python | _checks.py | len(approvers) > 1 | False"),
+        ("unlimited is an omission", "node-http | checks.js | max: undefined | ",
+         'python | _checks.py | name != "max" | True')],
+    "an_ended_rule_or_mandate_is_not_created_again": [
+        ("an ended rule fails", "node-http | client.js | result.ended | false",
+         'python | _call.py | self.result.get("ended") | False')],
+    "a_retry_never_undoes_a_later_freeze": [
+        ("an update in doubt is not repeated",
+         "node-http | flight.js | unrepeatable && | unrepeatable && false &&",
+         "python | _flight.py | unrepeatable and | unrepeatable and False and"),
+        ("if_seq allows a retry", "node-http | call.js | fields.if_seq ?? | ",
+         'python | _call.py | fields.get("if_seq") is None | True')],
+    "a_slow_update_is_awaited_and_not_repeated": [
+        ("a sent update is awaited", "node-http | flight.js | || !attempt.sent | || true",
+         "python | _flight.py | patience = ATTEMPT_SECONDS_MAX | patience = 0")],
     "a_batch_names_its_ended_holds": [
         ("an ended hold is named", "node-http | wrappers.js | ENDED.includes | [].includes",
          "python | _wrappers.py | in ENDED: | in ():"),
+        ("an ended hold is refused", "node-http | wrappers.js | if (atomic) | if (true)",
+         'python | _wrappers.py | mode == "atomic" | True'),
         ("holds get full results", "node-http | wrappers.js | results: 'all' | ",
          'python | _wrappers.py | "results": "all" | ')],
-    "deprecations_are_marked_and_raise_no_python_warning": [
-        ("deprecations are marked", 'python-sync | _deprecated.py | "__deprecated__" | "old"')],
     "a_client_with_its_own_key_uses_no_other": [
         ("an empty key is rejected", "node-http | client.js | key.trim() === '' | false",
          "python | _settings.py | not key.strip() | False")],
@@ -55,7 +80,7 @@ MUTANTS = {
         ("a float is no amount", "node-http | json.js | value !== 'unlimited' | false",
          'python | _json.py | value != "unlimited" | is_integer(value)'),
         ("a hold needs hold_seconds", "node-http | client.js | if (missing) | if (false)",
-         "python | _json.py | fields[name] is None | False"),
+         "python | _checks.py | fields[name] is None | False"),
         ("NaN is not sent", "node-http | json.js | !Number.isFinite(value) | false",
          "python | _json.py | math.isfinite(value) | True"),
         ("a naive time raises", "python | _json.py | value.utcoffset() is None | False"),

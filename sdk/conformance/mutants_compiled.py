@@ -17,7 +17,7 @@ MUTANTS = {
         ("pending is not paid", "go-http | wrappers.go | result.Status != StatusPosted | false",
          "java-http | Wrappers.java | mode == Api.Mode.POSTED | false")],
     "a_missing_amount_never_means_everything": [
-        ("a part needs its amount", "go-http | wrappers.go | p.Amount == nil | false",
+        ("a part needs its amount", "go-http | checks.go | p.Amount == nil | false",
          "java-http | Params.java | !hasAmount() | false")],
     "a_reservation_succeeds_only_while_it_is_held": [
         ("an ended hold fails",
@@ -27,14 +27,33 @@ MUTANTS = {
          "java-http | Client.java | raise.replayed() | false")],
     "a_batch_names_its_refused_and_pending_items": [
         ("a batch is tallied", "go-http | wrappers.go | i < len(batch.Results) | false",
-         "java-http | Client.java | Wrappers.tallied(json) | json")],
-    "a_null_that_allows_more_gets_a_warning": [
-        ("a null gets a warning", "go-http | wrappers.go | && !all | && false",
-         "java-http | Wrappers.java | if (found) { | if (false) {"),
-        ("an empty update gets a warning", "go-http | wrappers.go | p.Rate == nil | false")],
+         "java-http | Client.java | Wrappers.tallied(json, call.atomic) | json")],
+    "a_null_that_would_allow_more_sends_nothing": [
+        ("a null is rejected", 'go-http | checks.go | ":null" | ":none"',
+         "java-http | Omissions.java | !fields.path(name).isNull() | true"),
+        ("a setter rejects null", "java-http | Params.java | value != null | true")],
+    "a_default_that_would_allow_more_must_be_stated": [
+        ("several approvers need a number",
+         "go-http | checks.go | (approvers) > 1 | (approvers) > 9",
+         "java-http | Omissions.java | size() > 1 | size() > 9"),
+        ("unlimited is an omission", 'go-http | checks.go | delete(fields, "unlimited") | ',
+         'java-http | Omissions.java | .without("max") | ')],
+    "an_ended_rule_or_mandate_is_not_created_again": [
+        ("an ended rule fails", "go-http | wrappers.go | !made.Ended | true",
+         'java-http | Wrappers.java | path("ended") | path("none")')],
+    "a_retry_never_undoes_a_later_freeze": [
+        ("an update in doubt is not repeated", "go-http | flight.go | && one.doubt | && false",
+         "java-http | Flight.java | call.unrepeatable && | false &&"),
+        ("if_seq allows a retry", "go-http | call.go | p.IfSeq == nil | true",
+         'java-http | Call.java | !fields.hasNonNull("if_seq") | true')],
+    "a_slow_update_is_awaited_and_not_repeated": [
+        ("a sent update is awaited", "go-http | flight.go | += attemptTimeMax | += 0",
+         "java-http | Flight.java | ? ATTEMPT_MS_MAX : | ? 0 :")],
     "a_batch_names_its_ended_holds": [
         ("an ended hold is named", "go-http | wrappers.go | == KindHold | == KindRaise",
          "java-http | Client.java | !batch.ended().isEmpty() | false"),
+        ("an ended hold is refused", "go-http | wrappers.go | p.Mode == BatchModeAtomic | true",
+         "java-http | Wrappers.java | !atomic | false"),
         ("holds get full results", 'go-http | wrappers.go | Results = "all" | Results = "refused"',
          'java-http | Wrappers.java | "results", "all" | "results", "refused"')],
     "a_client_with_its_own_key_uses_no_other": [
@@ -176,6 +195,9 @@ MUTANTS = {
         ("a fraction is not truncated",
          "java-http | Json.java | ACCEPT_FLOAT_AS_INT | FAIL_ON_UNKNOWN_PROPERTIES"),
         ("a reply is one JSON value", "java-http | Json.java | parser.nextToken() == null | true"),
+        ("a sweep needs Total or All", "go-http | checks.go | p.Total == nil | false"),
+        ("an update sets something", "go-http | checks.go | if updates[method] | if false"),
+        ("a role needs May", "go-http | checks.go | p.May == nil | false"),
         ("typed legs are counted", "go-http | types_gen.go | , Raise: p.Raise | "),
         ("a waiting thread runs no tasks",
          "java-http | Call.java | Threads.await(engine.start(this).latch()) | "
@@ -188,5 +210,5 @@ MUTANTS = {
         ("a lack of threads is survived",
          "java-http | Lane.java | VirtualMachineError e | StackOverflowError e"),
         ("a hold needs hold_seconds",
-         "java-http | Params.java | !fields.hasNonNull(name) | false")],
+         "java-http | Params.java | name, true) | name, false)")],
 }

@@ -125,7 +125,7 @@ def main(description):
     parser.add_argument("names", nargs="*", help="only these cases")
     options = parser.parse_args()
     for topic in ("values", "retries", "coalescing", "programs", "packages", "compiled", "crashes",
-                  "balancer", "slips", "steering", "hosts", "work"):
+                  "balancer", "slips", "omissions", "steering", "hosts", "work"):
         importlib.import_module(f"cases_{topic}")
     for name in set(options.names) - {one.__name__ for one in CASES}:
         parser.error(f"there is no case named {name}")

@@ -422,7 +422,7 @@ class Trial:
         name, key = f"{self.prefix}:{new_id()[:8]}", new_key()
         await (ledger or self.ledger).ask(
             "user.create", id=name, fingerprint=hashlib.sha256(key.encode()).hexdigest(),
-            **{"accounts": [f"{self.prefix}:*"], **fields})
+            **{"role": "pay", "accounts": [f"{self.prefix}:*"], **fields})
         return name, key
 
     async def script(self, text, exit_seconds=None, **environment):

@@ -5,12 +5,14 @@ import re
 import sys
 from typing import Iterable, Iterator
 
-from .schema import (CONTINUED, METHODS, NOTICE, NULL_EFFECTS, READS, TOP, VERSION, WRAPPERS,
-                     Schema, amount_names, deprecation, fill, groups, is_named, lower_camel,
-                     members, named_schemas, parameters, pascal, resolve, row)
+from .schema import (ADVICE, CONTINUED, METHODS, NOTICE, READS, REMOVED, TOP, UPDATES, VERSION,
+                     WRAPPERS, Schema, amount_names, fill, groups, is_named, lower_camel, members,
+                     named_schemas, not_null, parameters, pascal, resolve, row)
 
 # The client's function for each method that needs more than `call`.
 THROUGH = {"payment.batch": "tallied", **dict.fromkeys(CONTINUED, "finish")}
+# A node rejects null in these only for a refund, a capture or a sweep.
+SOMETIMES_NOT_NULL = ("amount", "amounts", "total")
 
 
 def spell(schema: Schema, python: bool, given: bool, prefix: str = "") -> str:
@@ -65,7 +67,7 @@ def typescript_types() -> Iterator[str]:
             is_given = schema.get("additionalProperties") is False
             yield f"\nexport interface {name} {{\n"
             for field, member, required, text in members(schema):
-                absent = " | undefined" * (is_given and not required)
+                absent = " | undefined" * (is_given and not required and "x-not-null" not in member)
                 yield jsdoc(text, "  ") + fill(
                     f"{field}{'?' * (not required)}: {spell(member, False, is_given)}{absent}",
                     "  ", "  ")
@@ -89,8 +91,8 @@ export abstract class Api {
 """
     for name, (_, _, _, summary) in WRAPPERS.items():
         if summary:
-            why, name = deprecation(name, lower_camel), lower_camel(name)
-            yield "\n" + jsdoc(f"{summary}." + f" @deprecated {why}" * bool(why), "  ")
+            name = lower_camel(name)
+            yield "\n" + jsdoc(f"{summary}.", "  ")
             yield (f"  {name}(params: t.{name[0].upper()}{name[1:]}Params, "
                    f"options?: CallOptions):\n  Promise<t.PaymentCreateResult> {{\n"
                    f"    return this.wrap('{name}', params, options)\n  }}\n")
@@ -114,13 +116,20 @@ export abstract class Api {
 
 def tables(python: bool) -> Iterator[str]:
     yield f'\nVERSION = "{VERSION}"\n' if python else f"\nexport const VERSION = '{VERSION}'\n"
-    for name, values in (("AMOUNT_NAMES", amount_names()), ("READS", READS)):
+    for name, values in (("AMOUNT_NAMES", amount_names()), ("READS", READS), ("UPDATES", UPDATES)):
         yield (f"{name} = frozenset([\n" if python else f"export const {name} = new Set([\n")
         yield fill(", ".join(map(repr, values)), "    " if python else "  ", "") + "])\n"
-    yield "NULL_EFFECTS = " if python else \
-        "export const NULL_EFFECTS: Record<string, Record<string, string> | undefined> = "
-    text = json.dumps(NULL_EFFECTS, indent=4 if python else 2)
-    yield (text if python else text.replace('"', "'")) + "\n"
+    removed = {name + "_" * (python and keyword.iskeyword(name)):
+               text if python else " ".join(map(lower_camel, text.split()))
+               for name, text in REMOVED.items()}
+    found: Schema = {"NOT_NULL": not_null(), "ADVICE": ADVICE, "REMOVED": removed}
+    for name, table in found.items():
+        kind = "string[]" if name == "NOT_NULL" else "string"
+        yield f"{name} = {{\n" if python else \
+            f"export const {name}: Record<string, {kind} | undefined> = {{\n"
+        yield from (fill(f"{key!r}: {value!r},", "    " if python else "  ")
+                    for key, value in table.items())
+        yield "}\n"
     if not python:
         yield ("export const WRAPPERS: Record<string, "
                "{ posts: boolean, required: string[], allowed: string[] }> = {\n")
@@ -146,7 +155,8 @@ def python_line(text: str, indent: str) -> str:
         head, rest = f"{head}[Literal", rest.removeprefix("Literal[")
     if len(indent + text) <= 100:
         return f"{indent}{text}\n"
-    rest = rest.replace("] | None = ", "]\0|\0None\0=\0")  # the default stays with the bracket
+    # The default stays with the bracket.
+    rest = re.sub(r"\]( \| None)? = ", lambda end: end[0].replace(" ", "\0"), rest)
     return f"{indent}{head}{bracket}\n" + fill(rest, indent + "    ", "").replace("\0", " ")
 
 
@@ -191,23 +201,25 @@ def python_method(name: str, asynchronous: bool) -> Iterator[str]:
         through = "_" + THROUGH.get(name, "call")
         call = f'self._client.{through}("{name}", fields, timeout)' if method else \
             f'self._pay("{name}", fields, timeout, {WRAPPERS[name][2]})'
-    if why := deprecation(name, str):
-        yield f'\n    @deprecated(\n        "{why}")'
-    yield "\n    @takes_metadata" * ("metadata" in parameters(name)["properties"])
+    schema = parameters(name)
+    kept = [field for field, member in schema["properties"].items()
+            if "x-not-null" in member or field in SOMETIMES_NOT_NULL]
+    yield "\n    @explained" * (
+        "metadata" in schema["properties"] or any(one in ADVICE for one in schema["required"]))
     yield f"\n    def {name.split('.')[-1]}{'_' * keyword.iskeyword(name)}(\n        self, *,\n"
     for argument, field, member, required, _ in fields:
         kind = spell(member, True, True, "t.").removesuffix(" | None")
-        watched = field in NULL_EFFECTS.get(name if method else "payment.create", ())
-        default = "" if required else " | None = " + ("OMITTED" if watched else "None")
+        default = "" if required else " | None" * ("x-not-null" not in member) + \
+            (" = OMITTED" if field in kept else " = None")
         yield python_line(f"{argument}: {kind}{default},", " " * 8)
     yield f"        timeout: float | None = None,\n    ) -> {returns}:\n"
     yield fill(f'"""{method.get("summary") or WRAPPERS[name][3]}.', " " * 8, "")
-    if why:
-        yield "\n" + fill(f"Deprecated: {why}", " " * 8, "")
     yield "\n        Args:\n" if fields else ""
     yield from (fill(f"{one[0]}: {one[4]}", " " * 12) for one in fields)
     yield '        """\n        fields = present(\n'
-    yield fill(f"{parameters(name)['required']},".replace("'", '"'), " " * 12, "")
+    lists = [json.dumps(one) + "," for one in (schema["required"], kept)]
+    for text in [" ".join(lists)] if len(" ".join(lists)) <= 88 else lists:
+        yield fill(text, " " * 12, " ")
     pairs = ", ".join(f'"{one[1]}":\0{one[0]}' for one in fields)
     yield fill(f"{{{pairs}}})", " " * 12, " ").replace("\0", " ")
     yield f"        result: {returns}\n        result = {call}\n        return result\n"
@@ -215,10 +227,11 @@ def python_method(name: str, asynchronous: bool) -> Iterator[str]:
 
 def python_api(asynchronous: bool) -> Iterator[str]:
     kind = "Async" * asynchronous
-    yield PYTHON_HEAD.format(f"Any, {'Coroutine, ' * asynchronous}Literal, Mapping, Sequence")
-    yield ("\nfrom . import types as t\nfrom ._deprecated import deprecated\n"
-           "from ._json import OMITTED, Fields, present, takes_metadata\n"
-           f"from ._listing import {kind}Listing\n")
+    yield PYTHON_HEAD.format(
+        f"TYPE_CHECKING, Any, {'Coroutine, ' * asynchronous}Literal, Mapping, Sequence")
+    yield ("\nfrom . import types as t\n"
+           "from ._checks import OMITTED, explained, no_attribute, present\n"
+           f"from ._json import Fields\nfrom ._listing import {kind}Listing\n")
     for group, names in groups().items():
         yield (f"\n\nclass {pascal(group)}Methods:\n"
                f"    def __init__(self, client: Api) -> None:\n        self._client = client\n")
@@ -226,6 +239,8 @@ def python_api(asynchronous: bool) -> Iterator[str]:
             yield from python_method(name, asynchronous)
     yield "\n\nclass Api:\n    def __init__(self) -> None:\n"
     yield from (f"        self.{group} = {pascal(group)}Methods(self)\n" for group in groups())
+    yield ("\n    if not TYPE_CHECKING:  # a type checker would then accept every name\n"
+           "        __getattr__ = no_attribute\n")
     for head in ("_call(self, method: str, fields: Fields, timeout: float | None)",
                  "_finish(self, method: str, fields: Fields, timeout: float | None)",
                  "_list(self, method: str, member: str, fields: Fields, timeout: float | None)",

@@ -2,8 +2,8 @@
 import re
 from typing import Iterator
 
-from .schema import (CONTINUED, DOCUMENT, METHODS, NEEDS_AMOUNT, READS, SCHEMAS, VERSION, WRAPPERS,
-                     Schema, deprecation, fill, groups, members, named_schemas, pascal, row)
+from .schema import (ADVICE, CONTINUED, DOCUMENT, METHODS, READS, SCHEMAS, UPDATES, VERSION,
+                     WRAPPERS, Schema, fill, groups, members, named_schemas, not_null, pascal, row)
 from .typed import (CHOICES, DECISIVE, ENUMS, EVENTS, choices, classify, describe, foreign_fields,
                     is_given, is_nullable, parameter_types, summarize)
 
@@ -26,13 +26,8 @@ TRAITS = {"id": "p.ID", "legs": "make([]struct{}, len(p.Legs))", "refund": "p.Re
           "lower": "p.Lower", "use_expiring": "p.UseExpiring"}
 SCANNED = {"string": "text", "int64": "integer", "bool": "flag", "*Amount": "amount",
            "time.Time": "time"}
-# The functions of wrappers.go that check or complete a result. %s is the call.
-CHECKS = {"reserve": "held(%s)", "hold": "c.warnUnlessHeld(%s)",
-          "payment.batch": "s.client.tallied(%s)"}
-# In these methods, the zero value of a forgotten field selects a drastic action.
-ZERO_TRAPS = {
-    "currency.create": "A forgotten Scale creates a currency without decimals. Use Define.",
-    "access.set": "Empty parameters turn authentication off. Use RequireKeys or AllowAnonymous."}
+# The zero value of a forgotten field would select a drastic action, so wrappers.go has these.
+BY_HAND = ("currency.create", "access.set")
 EVENT_METHODS = """
 // UnmarshalJSON keeps the event's JSON in Raw. Of a type that is newer than this library, it
 // decodes only the members that all events have.
@@ -67,10 +62,6 @@ def comment(text: str, indent: str = "") -> str:
     return "".join(f"{indent}// {line}\n" for line in fill(text, "", "").splitlines() if line)
 
 
-def deprecated(text: str) -> str:
-    return text and "//\n" + comment(f"Deprecated: {text}")
-
-
 def spell(schema: Schema) -> str:
     kind, schema = classify(schema)
     if kind == "array":
@@ -97,6 +88,14 @@ def aligned(rows: list[tuple[str, ...]], indent: str = "\t") -> str:
     return "".join(indent + " ".join(map(str.ljust, one, widths)).rstrip() + "\n" for one in rows)
 
 
+def checker(name: str, schema: Schema) -> str:
+    """The call that rejects a nil field which JSON would hide, if the type has such a field."""
+    if not is_given(schema) or not {"amounts", "total"} & set(schema["properties"]):
+        return "p.check()" * (name == "UserUpdateParams")
+    return "BatchItem(p).check()" if name == "SimulatedItem" else \
+        "p.check()" if name == "BatchItem" else "p.BatchItem().check()"
+
+
 def struct(name: str, summary: str, schema: Schema, more: str = "") -> Iterator[str]:
     yield f"\n{comment(f'{name} {summary}.')}type {name} struct {{\n"
     rows: list[tuple[str, ...]] = []
@@ -106,7 +105,7 @@ def struct(name: str, summary: str, schema: Schema, more: str = "") -> Iterator[
         kind = field_type(field, member, required, is_given(schema))
         if (name, kind) == ("StatementLine", "Metadata"):
             kind = "*Metadata"  # a map would stop programs from comparing lines with ==
-        tag = f'`json:"{field}{",omitempty" * (not required)}"`'
+        tag = f'`json:"{field}{",omitempty" * (not required or "x-unlimited" in member)}"`'
         if text := describe(member):
             yield aligned(rows) + comment(f"{exported(field)}: {text}", "\t")
             rows = []
@@ -116,17 +115,20 @@ def struct(name: str, summary: str, schema: Schema, more: str = "") -> Iterator[
             values.append(f"unlessZero(p.{exported(field)})")
         rows.append((exported(field), kind, tag))
     if is_given(schema) and "total" in schema["properties"]:
-        more = comment("All: a missing Total or amount is meant, and gets no warning. It is "
-                       "not sent", "\t") + '\tAll bool `json:"-"`\n' + more
+        more = comment("All: a missing Total of a sweep, or amount of a refund or capture, means "
+                       "as much as possible", "\t") + '\tAll bool `json:"all,omitempty"`\n' + more
+    if any("x-unlimited" in member for member in schema["properties"].values()):
+        more = comment("Unlimited: a missing Max means no limit", "\t") + \
+            '\tUnlimited bool `json:"unlimited,omitempty"`\n'
     yield aligned(rows) + more + "}\n"
     if shadows:
-        needs_amount = name in (f"{pascal(method)}Params" for method in NEEDS_AMOUNT)
+        guard = checker(name, schema) and \
+            f"\tif err := {checker(name, schema)}; err != nil {{\n\t\treturn nil, err\n\t}}\n"
         yield ("\n// MarshalJSON omits zero times and nil slices and maps, but not empty ones.\n"
                f"func (p {name}) MarshalJSON() ([]byte, error) {{\n"
-               "\treturn marshal(p.wire())\n}\n"
+               f"{guard}\treturn marshal(p.wire())\n}}\n"
                f"\nfunc (p {name}) wire() any {{\n\ttype plain {name}\n"
-               + "\tp.Amount = neverAll(p.Amount, p.Amounts)\n" * needs_amount
-               + "\treturn struct {\n\t\tplain\n" + aligned(shadows, "\t\t")
+               "\treturn struct {\n\t\tplain\n" + aligned(shadows, "\t\t")
                + f"\t}}{{plain(p), {', '.join(values)}}}\n}}\n")
 
 
@@ -166,11 +168,15 @@ def types() -> Iterator[str]:
     for name, (owner, field) in CHOICES.items():
         yield f"\n// The values of {exported(field)}, as in {owner}.\nconst (\n"
         yield aligned([(name + exported(one), f'= "{one}"') for one in choices(name)]) + ")\n"
-    for name, key, values in (("reads", "string", READS),
+    for name, key, values in (("reads", "string", READS), ("updates", "string", UPDATES),
                               ("eventTypes", "EventType", ENUMS["EventType"])):
         pairs = fill(" ".join(f'"{value}":\0true,' for value in values), "\0", "")
         yield f"\nvar {name} = map[{key}]bool{{\n"
         yield re.sub("(?m)^\0", "\t", pairs).replace("\0", " ") + "}\n"
+    yield "\nvar notNull = map[string][]string{\n" + aligned([
+        (f'"{name}":', '{"' + '", "'.join(fields) + '"},') for name, fields in not_null().items()])
+    yield "}\n\nvar advice = map[string]string{\n"
+    yield aligned([(f'"{name}":', f'"{text}",') for name, text in ADVICE.items()]) + "}\n"
     yield from event()
     for name, schema in named_schemas().items():
         if "properties" in schema and name not in EVENTS:
@@ -178,6 +184,8 @@ def types() -> Iterator[str]:
     outage = ("\t// MaxOutage ends the loop when no node answers for this long. 0 means never.\n"
               '\tMaxOutage time.Duration `json:"-"`\n')
     for method, (name, schema) in parameter_types().items():
+        if method in BY_HAND:
+            continue
         about = f"{method}. {METHODS[method]['summary']}" if method in METHODS else \
             f"Client.{pascal(method)}"
         more = f"\n\tNot{name}\n" if foreign_fields(method) else outage * (method == "follow")
@@ -204,18 +212,15 @@ def guards() -> Iterator[str]:
 
 
 def items() -> Iterator[str]:
-    """Converts parameters to items. Those in which a nil amount means everything are left out."""
+    """Converts parameters to items."""
     for method, (name, schema) in parameter_types().items():
-        if method != "payment.create" and (
-                method not in WRAPPERS or method in ("follow", "refund", "capture")):
+        if method != "payment.create" and (method not in WRAPPERS or method == "follow"):
             continue
         values: list[tuple[str, ...]] = []
         for field, member, required, _ in members(schema):
             value = f"p.{exported(field)}"
             if field_type(field, member, required, True) != field_type(field, member, False, True):
                 value = "&" + value
-            elif field == "amount" and method in NEEDS_AMOUNT:
-                value = "neverAll(p.Amount, p.Amounts)"
             elif field == "id" and foreign_fields(method):
                 value = f"unlessForeign(p.ID, p.Not{name})"
             values.append((f"{exported(field)}:", f"{value},"))
@@ -234,15 +239,16 @@ def items() -> Iterator[str]:
 def payment_traits() -> Iterator[str]:
     yield "\n" + comment("unwrap returns the value to encode. For a typed payment, it bypasses "
                          "MarshalJSON, whose output encoding/json would parse again, and also "
-                         "returns the traits.")
-    yield "func unwrap(params any) (value any, t traits, typed bool) {\n"
+                         "returns the traits and the error that MarshalJSON would.")
+    yield "func unwrap(params any) (value any, t traits, typed bool, err error) {\n"
     yield "\tswitch p := params.(type) {\n"
     for method in ["payment.create", *(one for one in WRAPPERS if one != "follow")]:
         name, schema = parameter_types()[method]
         values = [f"{exported(field)}: {value}" for field, value in TRAITS.items()
                   if field in schema["properties"]]
-        yield f"\tcase {name}:\n\t\treturn p.wire(), traits{{{', '.join(values)}}}, true\n"
-    yield "\t}\n\treturn params, t, false\n}\n"
+        yield (f"\tcase {name}:\n\t\treturn p.wire(), traits{{{', '.join(values)}}}, true, "
+               f"{checker(name, schema) or 'nil'}\n")
+    yield "\t}\n\treturn params, t, false, nil\n}\n"
 
 
 def readers() -> Iterator[str]:
@@ -268,10 +274,8 @@ def method(name: str) -> Iterator[str]:
     result, rows = f"{group}{verb}Result", METHODS[name].get("x-rows")
     given = f", params {group}{verb}Params" * (name in parameter_types())
     arguments = f'ctx, s.client, "{name}", {"params" if given else "nil"}'
-    arguments += ".withStatuses()" * (name == "payment.batch")
-    call = CHECKS.get(name, "%s") % f"invoke[{result}]({arguments})"
-    if name == "user.update":
-        call = "s.update(ctx, params)"
+    call = "s.client.batch(ctx, params)" if name == "payment.batch" else \
+        f"invoke[{result}]({arguments})"
     returns, body = f"(*{result}, error)", f"\treturn {call}\n"
     if rows:
         item = spell(row(name))
@@ -284,7 +288,6 @@ def method(name: str) -> Iterator[str]:
                 '\t\tif err != nil || result.Cursor == "" {\n\t\t\treturn result, err\n\t\t}\n'
                 "\t\tparams.Cursor = result.Cursor\n\t}\n")
     yield "\n" + comment(f"{verb} calls {name}. {METHODS[name]['summary']}.")
-    yield deprecated(ZERO_TRAPS.get(name, ""))
     yield f"func (s {group}Service) {verb}(ctx context.Context{given}) {returns} {{\n{body}}}\n"
 
 
@@ -298,9 +301,8 @@ def api() -> Iterator[str]:
         if summary:
             call = 'invoke[PaymentCreateResult](ctx, c, "payment.create", params)'
             call = "c.raiseHeld(ctx, params)" if name == "reserve_more" else \
-                CHECKS.get(name, "%s") % call
+                f"held({call})" if name == "reserve" else call
             yield "\n" + comment(f"{pascal(name)} {summary[0].lower()}{summary[1:]}.")
-            yield deprecated(deprecation(name, pascal))
             yield (f"func (c *Client) {pascal(name)}(ctx context.Context, params {pascal(name)}"
                    "Params) (*PaymentCreateResult, error) {\n"
                    f"\treturn {f'posted({call})' if posts else call}\n}}\n")
@@ -308,7 +310,8 @@ def api() -> Iterator[str]:
         yield (f"\n// {exported(group)}Service has the methods {group}.*.\n"
                f"type {exported(group)}Service struct{{ client *Client }}\n")
         for name in methods:
-            yield from method(name)
+            if name not in BY_HAND:
+                yield from method(name)
 
 
 def outputs() -> dict[str, str]:

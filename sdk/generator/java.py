@@ -3,9 +3,9 @@ import html
 import re
 from typing import Iterable, Iterator
 
-from .schema import (CONTINUED, METHODS, NOTICE, NULL_EFFECTS, READS, SCHEMAS, TOP, VERSION,
-                     WRAPPERS, Schema, deprecation, fill, groups, lower_camel, members,
-                     named_schemas, pascal, row)
+from .schema import (ADVICE, CONTINUED, METHODS, NOTICE, READS, SCHEMAS, TOP, UPDATES, VERSION,
+                     WRAPPERS, Schema, fill, groups, lower_camel, members, named_schemas, not_null,
+                     pascal, row)
 from .typed import (CHOICES, ENUMS, EVENTS, choices, classify, describe, foreign_fields, is_given,
                     is_nullable, parameter_types, summarize)
 
@@ -16,7 +16,7 @@ PLAIN = {"string": "String", "uuid": "UUID", "integer": "Long", "scale": "Intege
          "overdraft": "Overdraft", "Metadata": "ObjectNode", **dict.fromkeys(ENUMS, "String")}
 PRIMITIVES = {"Long": "long", "Integer": "int", "Boolean": "boolean"}
 ABSENT = {"long": "0L", "int": "0", "boolean": "false"}
-MODES = {"reserve": "HELD", "reserve_more": "RAISED", "hold": "WARNS", "payment.batch": "TALLIED",
+MODES = {"reserve": "HELD", "reserve_more": "RAISED", "payment.batch": "TALLIED",
          **dict.fromkeys(CONTINUED, "CONTINUED")}
 IMPORTS = [f"{package}.{name}" for package, names in {
     "com.fasterxml.jackson.annotation": "JsonCreator JsonIgnore JsonInclude JsonProperty",
@@ -120,7 +120,12 @@ def setters(name: str, field: str, member: Schema) -> Iterator[str]:
         forms = [(text, "setAmounts", "value")]
     elif text.startswith("List<"):
         forms.append((text[5:-1] + "...", "set", "List.of(value)"))
+    if "x-unlimited" in member:
+        yield (f"\n  /** Sets no {field}. */\n  public {name} unlimited() {{\n"
+               f'    set("{field}", "unlimited");\n    return this;\n  }}\n')
     for given, setter, value in forms:
+        if "x-not-null" in member and (setter, value) == ("set", "value") and given not in ABSENT:
+            setter = "setNotNull"
         yield "\n" + javadoc(describe(member), "  ")
         yield (f"  public {name} {camel(field)}({given} value) {{\n"
                f'    {setter}("{field}", {value});\n    return this;\n  }}\n')
@@ -192,7 +197,6 @@ def methods(name: str, indent: str) -> Iterator[str]:
         kind, schema = parameter_types()[name]
         forms = forms * (not schema["required"]) + [(f"{kind} params", "params")]
     mode = "POSTED" if name in WRAPPERS and WRAPPERS[name][2] else MODES.get(name, "PLAIN")
-    tags = [f"deprecated {why}"] if (why := deprecation(name, lower_camel)) else []
     for given, passed in forms:
         arguments = f'"{protocol}", {passed}, {result}.class'
         blocking = (result, f"invoke({arguments}, Mode.{mode})", summary)
@@ -203,7 +207,7 @@ def methods(name: str, indent: str) -> Iterator[str]:
             later = "Fetches one page without blocking. Pass its cursor to get the next"
         future = (f"CompletableFuture<{result}>", f"invokeAsync({arguments}, Mode.{mode})", later)
         for suffix, (returns, body, text) in (("", blocking), ("Async", future)):
-            yield f"\n{javadoc(text, indent, tags)}" + f"{indent}@Deprecated\n" * len(tags)
+            yield f"\n{javadoc(text, indent)}"
             yield (f"{indent}public {returns} {verb}{suffix}({given}) {{\n"
                    f"{indent}  return {body};\n{indent}}}\n")
 
@@ -211,11 +215,14 @@ def methods(name: str, indent: str) -> Iterator[str]:
 def api() -> Iterator[str]:
     yield "/** The methods of the protocol. {@link Client} implements them. */\n"
     yield "public abstract class Api {\n"
-    yield fill(f"static final Set<String> READS = Set.of({', '.join(map(quoted, READS))});", "  ")
-    yield "  static final Map<String, Map<String, String>> NULL_EFFECTS = Map.of("
-    yield ",".join(f'\n      "{method}", Map.of(' + ",".join(
-        f'\n          "{field}", "{effect}"' for field, effect in effects.items()) + ")"
-        for method, effects in NULL_EFFECTS.items()) + ");\n"
+    for name, values in (("READS", READS), ("UPDATES", UPDATES)):
+        listed = ", ".join(map(quoted, values))
+        yield fill(f"static final Set<String> {name} = Set.of({listed});", "  ")
+    yield "  static final Map<String, List<String>> NOT_NULL = Map.ofEntries("
+    yield ",".join(f'\n      Map.entry("{name}", List.of({", ".join(map(quoted, fields))}))'
+                   for name, fields in not_null().items()) + ");\n"
+    yield "  static final Map<String, String> ADVICE = Map.of("
+    yield ",".join(f'\n      "{name}", "{text}"' for name, text in ADVICE.items()) + ");\n"
     yield "  static final Map<String, Class<? extends Event>> EVENTS = Map.ofEntries("
     yield ",".join(f'\n      Map.entry("{value}", {name}.class)' for name in EVENTS
                    for value in SCHEMAS[name]["properties"]["type"]["enum"]) + ");\n"
@@ -226,7 +233,6 @@ def api() -> Iterator[str]:
     POSTED, // a payment that is not posted fails
     HELD, // a hold that is not held fails
     RAISED, // a raise fails unless its hold is held
-    WARNS, // a hold that is not held gets a warning
     TALLIED, // a batch gets its counts and its list of refusals
     CONTINUED // the cursor is followed to its end
   }

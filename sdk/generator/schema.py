@@ -4,7 +4,7 @@ import re
 import sys
 import textwrap
 from pathlib import Path
-from typing import Any, Callable, Iterator
+from typing import Any, Iterator
 
 Schema = dict[str, Any]
 TOP = Path(__file__).resolve().parents[2]
@@ -22,14 +22,6 @@ LEGS = "debit credit amount currency legs up_to total conditions" + ANY_PAYMENT 
 WRAPPERS = {
     "pay": ("id", LEGS + " force", True,
             "Posts a payment. It returns only once the payment is posted"),
-    "refund": ("id refund", "amount amounts force" + ANY_PAYMENT + " all_captures", True,
-               "Refunds a payment, in full by default. It returns only once the refund is posted"),
-    "hold": ("id hold_seconds", LEGS, False,
-             "Reserves money. A replay reports the hold's current status"),
-    "capture": ("id capture", "amount amounts keep" + ANY_PAYMENT, True,
-                "Posts a hold, in full by default, and releases the rest unless keep is set"),
-    "raise": ("id raise", "amount amounts hold_seconds" + ANY_PAYMENT, False,
-              "Adds to a hold, extends it, or both"),
     "reserve": ("id hold_seconds", LEGS + " force", False,
                 "Creates a hold. It fails with hold_ended if the hold of this id has ended"),
     "reserve_more": ("id raise", "amount amounts hold_seconds" + ANY_PAYMENT + " force", False,
@@ -49,35 +41,17 @@ WRAPPERS = {
     "follow": ("", "accounts types user from cursor limit", False, ""),
 }
 NEEDS_AMOUNT = ("capture_amount", "refund_amount", "lower")
-# name: (its danger, the wrappers that replace it)
-DEPRECATED = {
-    "refund": ("Without an amount, it refunds everything", "refund_amount refund_all"),
-    "capture": ("Without an amount, it captures everything", "capture_amount capture_all"),
-    "hold": ("A retry succeeds even if the hold has ended", "reserve"),
-    "raise": ("A retry succeeds even if the hold has ended", "reserve_more"),
-}
-# A null in these fields counts as an omission, which moves more money or leaves more rights.
-NULL_EFFECTS = {
-    "payment.create": {
-        "total": "each leg of a sweep takes up to its amount",
-        "hold_seconds": "no hold is made or extended",
-        "up_to": "the amount is not limited to the balance",
-        "use_expiring": "no expiring credit is spent",
-        "conditions": "no condition is tested",
-        "valid_until": "the payment has no deadline"},
-    "account.update": dict.fromkeys(("state", "overdraft", "tier", "expires_at"),
-                                    "it stays as it is"),
-    "user.create": {"accounts": "the user gets the accounts under its id",
-                    "rate": "the user has no rate limit"},
-    "user.update": dict.fromkeys(("role", "accounts", "frozen", "rate", "may"),
-                                 "it stays as it is"),
-    "key.create": {"until": "the key never expires"},
-    "mandate.create": {"until": "the mandate never expires"},
-    "mandate.update": dict.fromkeys(("max", "until"), "it stays as it is"),
-    "rule.update": dict.fromkeys(("max", "counts_forced"), "it stays as it is"),
-    "period.set": dict.fromkeys(("closed_before", "window_seconds", "future_seconds",
-                                 "date_expiries"), "it stays as it is"),
-}
+# The dynamic languages answer a call of one of these with the wrappers that replace it.
+REMOVED = {"refund": "refund_amount or refund_all", "capture": "capture_amount or capture_all",
+           "hold": "reserve", "raise": "reserve_more"}
+# The libraries require these fields even of a node that has a default for them.
+ADVICE = {"role": "pass read, pay, operate or admin",
+          "max": "pass a limit, or for a mandate unlimited",
+          "per": "pass day, month or total for a sum, or payment for each payment alone",
+          "need": "with several approvers, pass the number of approvals"}
+# A second execution of these can undo another caller's change, unless if_seq prevents that.
+UPDATES = sorted([*(name for name in METHODS if name.endswith((".update", ".set"))),
+                  "cluster.add", "cluster.remove", "cluster.lead"])
 # These methods return only a cursor until they have the whole result. The libraries follow it.
 CONTINUED = {"account.sum"}
 ENDED = "indexes of the resent holds that have ended and reserve nothing, if any"
@@ -89,12 +63,6 @@ def pascal(name: str) -> str:
 
 def lower_camel(name: str) -> str:
     return name[0] + pascal(name)[1:]
-
-
-def deprecation(name: str, spell: Callable[[str], str]) -> str:
-    """Why a wrapper is deprecated and what replaces it, or an empty text."""
-    danger, successors = DEPRECATED.get(name, ("", ""))
-    return danger and f"{danger}. Use {' or '.join(map(spell, successors.split()))}."
 
 
 def is_named(schema: Schema) -> bool:
@@ -121,7 +89,20 @@ def parameters(name: str) -> Schema:
         fields["amount"] = {**fields["amount"], "description": "minor units, over all legs"}
     if name == "refund_amount":
         fields["refund"] = {**fields["refund"], "description": "id of a posted payment to refund"}
+    if name == "mandate.create":
+        required.append("max")
+        fields["max"] = {**fields["max"], **SCHEMAS["Overdraft"], "x-unlimited": True,
+                         "description": "spending limit, with currency and per; or unlimited"}
+        del fields["max"]["$ref"]
     return {"properties": fields, "required": required, "additionalProperties": False}
+
+
+def not_null() -> dict[str, list[str]]:
+    """The fields in which a node rejects null, for each method and each list of objects."""
+    owners = {name: parameters(name) for name in METHODS} | {
+        "items": SCHEMAS["BatchItem"], "legs": SCHEMAS["Leg"], "conditions": SCHEMAS["Condition"]}
+    return {name: fields for name, schema in owners.items() if (
+        fields := [field for field, one in schema["properties"].items() if "x-not-null" in one])}
 
 
 def members(schema: Schema) -> Iterator[tuple[str, Schema, bool, str]]:

@@ -54,8 +54,9 @@ def classify(schema: Schema) -> tuple[str, Schema]:
     if "oneOf" in schema:
         (only,) = (one for one in schema["oneOf"] if one.get("type") != "null")
         return classify(only)
-    if schema.get("x-amount"):
-        return "overdraft" if "unlimited" in schema["pattern"] else "amount", schema
+    if schema.get("x-amount"):  # for x-unlimited, the parameters have a flag of their own
+        is_overdraft = "unlimited" in schema["pattern"] and "x-unlimited" not in schema
+        return "overdraft" if is_overdraft else "amount", schema
     if name == "Scale":
         return "scale", schema
     untyped = "string" if "enum" in schema else "any"

@@ -46,34 +46,6 @@ func (c *Client) Pay(ctx context.Context, params PayParams) (*PaymentCreateResul
 	return posted(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
 }
 
-// Refund refunds a payment, in full by default. It returns only once the refund is posted.
-//
-// Deprecated: Without an amount, it refunds everything. Use RefundAmount or RefundAll.
-func (c *Client) Refund(ctx context.Context, params RefundParams) (*PaymentCreateResult, error) {
-	return posted(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
-}
-
-// Hold reserves money. A replay reports the hold's current status.
-//
-// Deprecated: A retry succeeds even if the hold has ended. Use Reserve.
-func (c *Client) Hold(ctx context.Context, params HoldParams) (*PaymentCreateResult, error) {
-	return c.warnUnlessHeld(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
-}
-
-// Capture posts a hold, in full by default, and releases the rest unless keep is set.
-//
-// Deprecated: Without an amount, it captures everything. Use CaptureAmount or CaptureAll.
-func (c *Client) Capture(ctx context.Context, params CaptureParams) (*PaymentCreateResult, error) {
-	return posted(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
-}
-
-// Raise adds to a hold, extends it, or both.
-//
-// Deprecated: A retry succeeds even if the hold has ended. Use ReserveMore.
-func (c *Client) Raise(ctx context.Context, params RaiseParams) (*PaymentCreateResult, error) {
-	return invoke[PaymentCreateResult](ctx, c, "payment.create", params)
-}
-
 // Reserve creates a hold. It fails with hold_ended if the hold of this id has ended.
 func (c *Client) Reserve(ctx context.Context, params ReserveParams) (*PaymentCreateResult, error) {
 	return held(invoke[PaymentCreateResult](ctx, c, "payment.create", params))
@@ -117,13 +89,6 @@ func (c *Client) Release(ctx context.Context, params ReleaseParams) (*PaymentCre
 
 // AccessService has the methods access.*.
 type AccessService struct{ client *Client }
-
-// Set calls access.set. Makes authentication required or optional; safe to retry.
-//
-// Deprecated: Empty parameters turn authentication off. Use RequireKeys or AllowAnonymous.
-func (s AccessService) Set(ctx context.Context, params AccessSetParams) (*AccessSetResult, error) {
-	return invoke[AccessSetResult](ctx, s.client, "access.set", params)
-}
 
 // AccountService has the methods account.*.
 type AccountService struct{ client *Client }
@@ -210,13 +175,6 @@ func (s ClusterService) Upgrade(ctx context.Context, params ClusterUpgradeParams
 
 // CurrencyService has the methods currency.*.
 type CurrencyService struct{ client *Client }
-
-// Create calls currency.create. Creates a currency; safe to retry.
-//
-// Deprecated: A forgotten Scale creates a currency without decimals. Use Define.
-func (s CurrencyService) Create(ctx context.Context, params CurrencyCreateParams) (*CurrencyCreateResult, error) {
-	return invoke[CurrencyCreateResult](ctx, s.client, "currency.create", params)
-}
 
 // List calls currency.list. Lists currencies, page by page.
 func (s CurrencyService) List(ctx context.Context, params CurrencyListParams) *List[Currency, CurrencyListResult] {
@@ -313,7 +271,7 @@ func (s PaymentService) Approve(ctx context.Context, params PaymentApproveParams
 
 // Batch calls payment.batch. Posts many payments in one request.
 func (s PaymentService) Batch(ctx context.Context, params PaymentBatchParams) (*PaymentBatchResult, error) {
-	return s.client.tallied(invoke[PaymentBatchResult](ctx, s.client, "payment.batch", params.withStatuses()))
+	return s.client.batch(ctx, params)
 }
 
 // Create calls payment.create. Posts a payment: all its legs or none.
@@ -407,5 +365,5 @@ func (s UserService) List(ctx context.Context, params UserListParams) *List[User
 
 // Update calls user.update. Changes a user's permissions or frozen state; safe to retry.
 func (s UserService) Update(ctx context.Context, params UserUpdateParams) (*UserUpdateResult, error) {
-	return s.update(ctx, params)
+	return invoke[UserUpdateResult](ctx, s.client, "user.update", params)
 }

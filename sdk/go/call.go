@@ -16,17 +16,18 @@ const (
 
 // call is one call of the application. Once it is queued, Client.mu guards the mutable fields.
 type call struct {
-	method   string
-	params   []byte // serialised once, for all attempts
-	id       string
-	legs     int
-	write    bool
-	poll     bool
-	follows  bool            // it belongs to Follow, so Close ends it
-	once     bool            // it fails after the first attempt
-	values   context.Context // the caller's, for Config.WrapTransport
-	started  time.Time
-	deadline time.Time // zero if there is none
+	method       string
+	params       []byte // serialised once, for all attempts
+	id           string
+	legs         int
+	write        bool
+	unrepeatable bool // a second execution could undo what another caller has changed since the first
+	poll         bool
+	follows      bool            // it belongs to Follow, so Close ends it
+	once         bool            // it fails after the first attempt
+	values       context.Context // the caller's, for Config.WrapTransport
+	started      time.Time
+	deadline     time.Time // zero if there is none
 
 	doubt  bool      // an attempt may have been executed; this is never reset
 	last   *RPCError // the retryable error of the latest attempt
@@ -43,12 +44,19 @@ type traits struct {
 	ID, Refund, Capture, Release, Raise, Lower string
 	Legs                                       []struct{}
 	Wait                                       bool
-	UseExpiring                                bool `json:"use_expiring"`
+	UseExpiring                                bool   `json:"use_expiring"`
+	IfSeq                                      *int64 `json:"if_seq"`
 }
 
 func newCall(method string, params any) (*call, error) {
-	params, p, typed := unwrap(params)
+	params, p, typed, err := unwrap(params)
+	if err != nil {
+		return nil, err
+	}
 	data, err := encode(params)
+	if err == nil {
+		data, err = checked(method, data)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +66,8 @@ func newCall(method string, params any) (*call, error) {
 		p = read
 	}
 	c := &call{method: method, params: data, legs: 1, write: !reads[method],
-		poll: method == "event.list" && p.Wait, done: make(chan struct{})}
+		unrepeatable: updates[method] && p.IfSeq == nil,
+		poll:         method == "event.list" && p.Wait, done: make(chan struct{})}
 	if p.Refund != "" || p.Capture != "" || p.Release != "" || p.Raise != "" || p.Lower != "" || p.UseExpiring {
 		c.legs = followUpLegs
 	} else if len(p.Legs) > 0 {
@@ -136,7 +145,11 @@ func (c *call) fail(err *Error) {
 }
 
 func (c *call) unknown(cause *Error) *Error {
+	next := "send it again unchanged, never with a new id"
+	if c.unrepeatable {
+		next = "read the current state before you send it again, or pass if_seq to an update"
+	}
 	return &Error{Kind: ErrOutcomeUnknown, Code: cause.Code, ID: c.id, Cause: cause,
 		Message: "the outcome of " + strings.TrimSpace(c.method+" "+c.id) +
-			" is unknown; send it again unchanged, never with a new id. Cause: " + cause.Message}
+			" is unknown; " + next + ". Cause: " + cause.Message}
 }

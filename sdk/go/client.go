@@ -57,7 +57,7 @@ func NewWithKey(key string, config Config) (*Client, error) {
 	if strings.TrimSpace(key) == "" {
 		return nil, invalid("the key is empty; NewWithKey does not fall back to PAYLEDGER_KEY")
 	}
-	config.Key, config.Anonymous = key, false
+	config.key, config.Anonymous = key, false
 	return New(config)
 }
 
@@ -129,9 +129,6 @@ func (c *Client) closed() bool {
 func (c *Client) Call(ctx context.Context, method string, params, result any) error {
 	if method == "session.login" || method == "event.subscribe" || method == "event.unsubscribe" {
 		return invalid("%s cannot be called directly; use NewWithKey or Follow", method)
-	}
-	if err := c.checkOmissions(params); err != nil {
-		return err
 	}
 	one, err := newCall(method, params)
 	if err != nil {
@@ -209,8 +206,8 @@ func (c *Client) do(ctx context.Context, one *call, timeout time.Duration, resul
 			c.warn(one.method + ": " + note.Warning)
 		}
 	}
-	if result == nil {
-		return nil
+	if err := unlessEnded(one.method, one.reply.Result); err != nil || result == nil {
+		return err
 	}
 	if err := json.Unmarshal(one.reply.Result, result); err != nil {
 		failed := one.unavailable(CodeUnreachable, "cannot decode the result: "+err.Error(), nil)

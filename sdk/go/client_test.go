@@ -52,15 +52,15 @@ func start(t *testing.T) *payledgertest.Ledger {
 func TestZeroValuesNeverMoveMoney(t *testing.T) {
 	client := start(t).Client
 	paid := must(client.Pay(ctx, payment()))
-	for says, params := range map[string]payledger.RefundParams{
+	for says, params := range map[string]payledger.RefundAmountParams{
 		"amount":  {Refund: paid.ID, Amount: new(payledger.Amount)},
 		"amounts": {Refund: paid.ID, Amounts: []*payledger.Amount{}},
 		"refund":  {},
 	} {
 		params.ID = payledger.NewID()
-		fails(t, second(client.Refund(ctx, params)), payledger.ErrRefused, says)
+		fails(t, second(client.RefundAmount(ctx, params)), payledger.ErrRefused, says)
 	}
-	fails(t, second(client.Hold(ctx, payledger.HoldParams{ID: payledger.NewID(), Debit: "bank",
+	fails(t, second(client.Reserve(ctx, payledger.ReserveParams{ID: payledger.NewID(), Debit: "bank",
 		Credit: "shop", Amount: payledger.Units(1)})), payledger.ErrRefused, "hold_seconds")
 	if shop := must(client.Account.Get(ctx, payledger.AccountGetParams{ID: "shop"})); shop.Entries != 1 {
 		t.Errorf("the shop has %d entries", shop.Entries)
@@ -71,7 +71,7 @@ func TestAnEmptySliceIsSent(t *testing.T) {
 	users := start(t).Client.User
 	_, fingerprint := payledger.NewKey()
 	must(users.Create(ctx, payledger.UserCreateParams{ID: "app", Fingerprint: fingerprint,
-		Accounts: []string{"shop"}}))
+		Role: payledger.UserRolePay, Accounts: []string{"shop"}}))
 	kept := must(users.Update(ctx, payledger.UserUpdateParams{ID: "app", Frozen: payledger.Ptr(true)}))
 	if len(kept.Accounts) != 1 || !kept.Frozen {
 		t.Errorf("got %+v", kept)
@@ -160,14 +160,14 @@ func TestAProvisionalResultGetsOneWarning(t *testing.T) {
 	var warnings []string
 	client := must(payledger.New(payledger.Config{Nodes: []string{start(t).URL},
 		OnWarning: func(text string) { warnings = append(warnings, text) }}))
-	params := payledger.AccountGetParams{ID: "shop", At: 1798761600}
+	params := payledger.AccountGetParams{ID: "shop", At: time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)}
 	must(client.Account.Get(ctx, params))
 	result := must(client.Account.Get(ctx, params))
 	if !reflect.DeepEqual(warnings, []string{"account.get: " + result.Warning}) {
 		t.Errorf("got the warnings %q", warnings)
 	}
 	params.Final = true
-	fails(t, second(client.Account.Get(ctx, params)), payledger.ErrRefused, "2027-01-01")
+	fails(t, second(client.Account.Get(ctx, params)), payledger.ErrRefused, "not reached")
 }
 
 func TestAMissingFileOrProgramIsNamed(t *testing.T) {

@@ -25,11 +25,7 @@ var (
 type Config struct {
 	// Nodes are http or https URLs, or HOST:PORT. The default is PAYLEDGER_NODES.
 	Nodes []string
-	// Key is the API key. The default is PAYLEDGER_KEY.
-	//
-	// Deprecated: An empty Key falls back to PAYLEDGER_KEY, which may allow more. Use NewWithKey.
-	Key string
-	// Anonymous sends no key, whatever Key and PAYLEDGER_KEY say.
+	// Anonymous sends no key, whatever PAYLEDGER_KEY says.
 	Anonymous bool
 	// CA is the PEM text of a private CA. With it, HOST:PORT means HTTPS. The default is the file
 	// in PAYLEDGER_CA, unless a node is an http URL, and otherwise the system's CAs.
@@ -51,6 +47,8 @@ type Config struct {
 	WrapTransport func(http.RoundTripper) http.RoundTripper
 	// InOrder starts at the first node, fails over in the given order, and measures nothing.
 	InOrder bool
+
+	key string // from NewWithKey, or else from PAYLEDGER_KEY
 }
 
 // Retry describes a failed attempt.
@@ -74,11 +72,11 @@ func (c *Config) complete() (*tls.Config, error) {
 		c.OnWarning = func(text string) { log.Print("payledger: ", text) }
 	}
 	if c.Anonymous {
-		c.Key = ""
-	} else if c.Key == "" {
-		c.Key = os.Getenv("PAYLEDGER_KEY")
+		c.key = ""
+	} else if c.key == "" {
+		c.key = os.Getenv("PAYLEDGER_KEY")
 	}
-	if c.Key = strings.TrimSpace(c.Key); c.Key != "" && !keyText.MatchString(c.Key) {
+	if c.key = strings.TrimSpace(c.key); c.key != "" && !keyText.MatchString(c.key) {
 		return nil, invalid("the key is malformed: an API key is plk1_ followed by 43 characters")
 	}
 	nodes := c.Nodes

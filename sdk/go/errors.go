@@ -14,7 +14,7 @@ var (
 	// Try again later with the same id.
 	ErrUnavailable = errors.New("unavailable")
 	// ErrOutcomeUnknown means that the write may have been executed, or may still be.
-	// Send it again with the same id, never with a new one.
+	// Send a payment again with the same id, never with a new one.
 	ErrOutcomeUnknown = errors.New("outcome unknown")
 	// ErrPending means that the payment waits for approval, and is not paid.
 	ErrPending = errors.New("pending")
@@ -28,6 +28,7 @@ const (
 	CodeClosed      ErrorCode = "closed"
 	CodeAborted     ErrorCode = "aborted"
 	CodePending     ErrorCode = "pending"
+	CodeEnded       ErrorCode = "ended"
 )
 
 // Error has the details of a failure. Get it with errors.As.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
-	"strings"
 	"time"
 )
 
@@ -131,6 +130,10 @@ func (f *flight) run() {
 		if failed == nil || !f.prune() {
 			return
 		}
+		if one := f.calls[0]; one.unrepeatable && one.doubt {
+			f.giveUp(one, "no final answer, and a retry could undo a later change", failed.cause)
+			return
+		}
 		if len(hopeless) == nodes || f.calls[0].once {
 			for _, one := range f.calls {
 				f.giveUp(one, "no node accepts the request", failed.cause)
@@ -197,10 +200,24 @@ func (f *flight) exchange() (*attempt, *failure) {
 	}
 	f.attempt = a
 	f.mu.Unlock()
-	ctx, cancel := context.WithTimeout(f.ctx, limit)
+	sentLimit := limit
+	if calls[0].unrepeatable { // no other attempt can follow once it is sent, so it gets more time
+		sentLimit += attemptTimeMax
+	}
+	ctx, cancel := context.WithTimeout(f.ctx, sentLimit)
+	if sentLimit > limit {
+		defer time.AfterFunc(limit, func() {
+			if !a.seal() {
+				cancel()
+			}
+		}).Stop()
+	}
 	r, failed := f.post(ctx, a, calls)
-	if a.seal(); failed != nil && ctx.Err() != nil {
-		failed = &failure{text: fmt.Sprintf("%s within %v", a.silence(), limit)}
+	if wasSent := a.seal(); failed != nil && ctx.Err() != nil {
+		if !wasSent {
+			sentLimit = limit
+		}
+		failed = &failure{text: fmt.Sprintf("%s within %v", a.silence(), sentLimit)}
 		if f.limit < attemptTimeMax {
 			f.limit *= 2
 		}
@@ -281,9 +298,6 @@ func (f *flight) prune() bool {
 func (f *flight) pause(retry Retry) {
 	f.mu.Unlock()
 	defer f.mu.Lock()
-	if strings.Contains(retry.Reason, "is a Unix time") { // Follow would wait for this seq in vain
-		f.warn(retry.Method + ": " + retry.Reason)
-	}
 	if f.config.OnRetry != nil {
 		f.config.OnRetry(retry)
 	}

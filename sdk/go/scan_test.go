@@ -54,8 +54,8 @@ func TestTheScannerAgreesWithEncodingJSON(t *testing.T) {
 
 func TestTypedAndRawPaymentsHaveTheSameTraits(t *testing.T) {
 	id := NewID()
-	for _, params := range []any{PayParams{ID: id}, HoldParams{ID: id, Legs: make([]Leg, 3)},
-		RefundParams{ID: id, Refund: id}, CaptureParams{ID: id, Capture: id},
+	for _, params := range []any{PayParams{ID: id}, ReserveParams{ID: id, Legs: make([]Leg, 3)},
+		RefundAllParams{ID: id, Refund: id}, CaptureAllParams{ID: id, Capture: id},
 		ReleaseParams{ID: id, Release: id}, PaymentCreateParams{ID: id, Raise: id}} {
 		text, _ := json.Marshal(params)
 		typed, _ := newCall("payment.create", params)

@@ -56,7 +56,7 @@ func TestRestoringRejectsAnotherKind(t *testing.T) {
 	fails(t, second(start(t).Client.Pay(ctx, restored)), payledger.ErrRefused, "hold_seconds")
 	part := must(json.Marshal(payledger.RefundAmountParams{Refund: restored.ID, Amount: payledger.Units(1)}))
 	fails(t, json.Unmarshal(part, new(payledger.RefundAllParams)), payledger.ErrInvalid, "amount")
-	fails(t, json.Unmarshal(part, new(payledger.CaptureParams)), payledger.ErrInvalid, "refund")
+	fails(t, json.Unmarshal(part, new(payledger.CaptureAmountParams)), payledger.ErrInvalid, "refund")
 	var job struct {
 		payledger.PayParams
 		Order int
@@ -72,33 +72,36 @@ func TestParametersFitABatchAndASimulation(t *testing.T) {
 		Items: []payledger.SimulatedItem{sale.SimulatedItem(), reservation().SimulatedItem()}})).Results
 	prints(t, "posted held", would[0].Would, would[1].Would)
 	batch := must(client.Payment.Batch(ctx, payledger.PaymentBatchParams{Mode: payledger.BatchModeIndependent,
-		Items: []payledger.BatchItem{sale.BatchItem(), endless.BatchItem(),
-			payledger.RefundAmountParams{ID: payledger.NewID(), Refund: sale.ID}.BatchItem()}}))
-	prints(t, "1 2", batch.Posted, len(batch.Refused))
+		Items: []payledger.BatchItem{sale.BatchItem(), endless.BatchItem()}}))
+	prints(t, "1 1", batch.Posted, len(batch.Refused))
 	leg := must(client.Payment.Get(ctx, payledger.PaymentGetParams{ID: sale.ID})).Legs[0]
 	prints(t, "5 0.00 1", leg.Amount.Sub(leg.Refunded), leg.Refunded.Decimal(2), leg.Amount.Cmp(leg.Refunded))
 }
 
-func TestAnItemKeepsTheChecksOfItsParameters(t *testing.T) {
-	var warnings []string
-	client := must(payledger.New(payledger.Config{Nodes: []string{start(t).URL},
-		OnWarning: func(text string) { warnings = append(warnings, text) }}))
-	defer client.Close()
-	refund := func(item payledger.BatchItem) int64 {
-		item.Refund = must(client.Pay(ctx, payment())).ID
-		return must(client.Payment.Batch(ctx, payledger.PaymentBatchParams{
-			Mode: payledger.BatchModeIndependent, Items: []payledger.BatchItem{item}})).Posted
+func TestANilAmountNeverMeansEverything(t *testing.T) {
+	client := start(t).Client
+	sale := must(client.Pay(ctx, payment())).ID
+	batch := func(item payledger.BatchItem) (*payledger.PaymentBatchResult, error) {
+		item.Refund = sale
+		return client.Payment.Batch(ctx, payledger.PaymentBatchParams{
+			Mode: payledger.BatchModeIndependent, Items: []payledger.BatchItem{item}})
 	}
+	part := payledger.RefundAmountParams{ID: payledger.NewID(), Refund: sale}
+	for _, err := range []error{second(batch(part.BatchItem())), second(json.Marshal(part)),
+		second(client.Payment.Create(ctx, payledger.PaymentCreateParams{ID: part.ID, Refund: sale})),
+		second(client.Payment.Simulate(ctx, payledger.PaymentSimulateParams{Mode: payledger.BatchModeAtomic,
+			Items: []payledger.SimulatedItem{{Capture: sale}}})),
+		client.Call(ctx, "payment.create", &part, nil),
+		client.Call(ctx, "payment.batch", map[string]any{"mode": "atomic", "items": []any{part.BatchItem()}}, nil),
+	} {
+		fails(t, err, payledger.ErrInvalid, "needs an amount")
+	}
+	foreign := payledger.RefundAllParams{ID: payledger.NewID()}
+	fails(t, json.Unmarshal([]byte(`{"amount":"1"}`), &foreign), payledger.ErrInvalid, "amount")
+	prints(t, "0", must(batch(foreign.BatchItem())).Posted)
 	var stored payledger.BatchItem
-	err := json.Unmarshal(must(json.Marshal(payledger.RefundAmountParams{ID: payledger.NewID()})), &stored)
-	prints(t, "<nil> 0", err, refund(stored))
-	part := payledger.RefundAllParams{ID: payledger.NewID()}
-	fails(t, json.Unmarshal([]byte(`{"amount":"1"}`), &part), payledger.ErrInvalid, "amount")
-	prints(t, "0", refund(part.BatchItem()))
-	prints(t, "1", refund(payledger.RefundAllParams{ID: payledger.NewID()}.BatchItem()))
-	prints(t, "[]", warnings)
-	prints(t, "1", refund(payledger.BatchItem{ID: payledger.NewID()}))
-	prints(t, "1", len(warnings))
+	err := json.Unmarshal(must(json.Marshal(payledger.RefundAllParams{ID: part.ID}.BatchItem())), &stored)
+	prints(t, "<nil> 5", err, must(batch(stored)).Results[0].Result.Legs[0].Amount)
 }
 
 // go-cmp panics on an unexported field.
@@ -120,25 +123,43 @@ func TestParametersAndResultsHaveOnlyExportedFields(t *testing.T) {
 	prints(t, "[]", hidden)
 }
 
-func TestANilThatKeepsRightsOrMovesMoreGetsAWarning(t *testing.T) {
-	var warnings []string
-	client := must(payledger.New(payledger.Config{Nodes: []string{start(t).URL},
-		OnWarning: func(text string) { warnings = append(warnings, strings.Fields(text)[0]) }}))
-	defer client.Close()
-	_, fingerprint := payledger.NewKey()
-	must(client.User.Create(ctx, payledger.UserCreateParams{ID: "app", Fingerprint: fingerprint,
-		Role: payledger.UserRolePay, May: []string{payledger.UserPermissionForce}}))
-	sweep := payment()
-	sweep.UpTo, sweep.All = true, true
-	_, _ = client.Pay(ctx, sweep)
-	must(client.Payment.Batch(ctx, payledger.PaymentBatchParams{Mode: payledger.BatchModeIndependent,
-		Items: []payledger.BatchItem{sweep.BatchItem()}}))
-	must(client.User.Update(ctx, payledger.UserUpdateParams{ID: "app", Rate: payledger.Ptr[int64](50)}))
-	prints(t, "[]", warnings)
-	must(client.User.Update(ctx, payledger.UserUpdateParams{ID: "app", Role: payledger.UserRolePay}))
-	_, _ = client.Account.Update(ctx, payledger.AccountUpdateParams{ID: "shop"})
-	_, _ = client.Period.Set(ctx, payledger.PeriodSetParams{})
-	prints(t, "[May account.update period.set]", warnings)
+func TestASweepNeedsTotalOrAll(t *testing.T) {
+	client, sweep := start(t).Client, payment()
+	must(client.Pay(ctx, payment()))
+	sweep.Debit, sweep.Credit, sweep.UpTo = "shop", "bank", true
+	legs := []payledger.Leg{{Debit: "bank", Credit: "shop", Amount: payledger.Units(5), UpTo: true}}
+	for _, err := range []error{second(client.Pay(ctx, sweep)),
+		second(client.Reserve(ctx, payledger.ReserveParams{ID: sweep.ID, Legs: legs, HoldSeconds: 60})),
+		second(client.Payment.Batch(ctx, payledger.PaymentBatchParams{Mode: payledger.BatchModeAtomic,
+			Items: []payledger.BatchItem{sweep.BatchItem()}})),
+	} {
+		fails(t, err, payledger.ErrInvalid, "needs a Total")
+	}
+	sweep.All, sweep.Metadata = true, payledger.Metadata{"all": true}
+	must(client.Pay(ctx, sweep))
+	var stored payledger.PayParams
+	err := json.Unmarshal(must(json.Marshal(sweep)), &stored)
+	prints(t, "<nil> true map[all:true]", err, must(client.Pay(ctx, stored)).Replayed,
+		must(client.Payment.Get(ctx, payledger.PaymentGetParams{ID: sweep.ID})).Metadata)
+}
+
+func TestAnUpdateMustSetSomething(t *testing.T) {
+	client, seq := start(t).Client, payledger.Ptr[int64](1)
+	for _, err := range []error{
+		second(client.Account.Update(ctx, payledger.AccountUpdateParams{ID: "shop", IfSeq: seq})),
+		second(client.User.Update(ctx, payledger.UserUpdateParams{ID: "app"})),
+		second(client.Mandate.Update(ctx, payledger.MandateUpdateParams{ID: "m"})),
+		second(client.Rule.Update(ctx, payledger.RuleUpdateParams{ID: "r"})),
+		second(client.Period.Set(ctx, payledger.PeriodSetParams{})),
+	} {
+		fails(t, err, payledger.ErrInvalid, "changes nothing")
+	}
+	must(client.User.Create(ctx, payledger.UserCreateParams{ID: "app", Role: payledger.UserRolePay,
+		May: []string{payledger.UserPermissionForce}}))
+	update := payledger.UserUpdateParams{ID: "app", Role: payledger.UserRolePay}
+	fails(t, second(client.User.Update(ctx, update)), payledger.ErrInvalid, "needs May")
+	update.May = []string{}
+	prints(t, "[]", must(client.User.Update(ctx, update)).May)
 }
 
 func TestAmountsWorkWithFmtAndSQL(t *testing.T) {
@@ -155,13 +176,13 @@ func TestAmountsWorkWithFmtAndSQL(t *testing.T) {
 	}
 }
 
-func TestSettingsHaveSafeFormsAndTheOldOnesWarn(t *testing.T) {
-	ledger, warnings := start(t), 0
+func TestSettingsHaveSafeForms(t *testing.T) {
+	ledger := start(t)
 	key, fingerprint := payledger.NewKey()
 	must(ledger.Client.User.Create(ctx, payledger.UserCreateParams{ID: "root", Fingerprint: fingerprint,
 		Role: payledger.UserRoleAdmin}))
 	t.Setenv("PAYLEDGER_KEY", key)
-	config := payledger.Config{Nodes: []string{ledger.URL}, OnWarning: func(string) { warnings++ }}
+	config := payledger.Config{Nodes: []string{ledger.URL}}
 	fails(t, second(payledger.NewWithKey("", config)), payledger.ErrInvalid, "empty")
 	admin := must(payledger.New(config))
 	must(admin.Currency.Define(ctx, "JPY", 0))
@@ -169,10 +190,6 @@ func TestSettingsHaveSafeFormsAndTheOldOnesWarn(t *testing.T) {
 	fails(t, second(ledger.Client.Pay(ctx, payment())), payledger.ErrRefused, "PAYLEDGER_KEY")
 	must(admin.Access.AllowAnonymous(ctx))
 	must(ledger.Client.Pay(ctx, payment()))
-	prints(t, "0", warnings)
-	must(admin.Currency.Create(ctx, payledger.CurrencyCreateParams{Code: "USD"}))
-	must(admin.Access.Set(ctx, payledger.AccessSetParams{}))
-	prints(t, "2", warnings)
 }
 
 type roundTripper func(*http.Request) (*http.Response, error)

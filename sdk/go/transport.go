@@ -165,8 +165,8 @@ func (c *Client) post(ctx context.Context, a *attempt, calls []*call) (*reply, *
 		return nil, networkFailure(err)
 	}
 	request.Header.Set("Content-Type", "application/json")
-	if c.config.Key != "" {
-		request.Header.Set("Authorization", "Bearer "+c.config.Key)
+	if c.config.key != "" {
+		request.Header.Set("Authorization", "Bearer "+c.config.key)
 	}
 	response, err := c.roundTrip(request, a, calls)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 )
 
 // Version is the version of this library.
-const Version = "0.6.3"
+const Version = "0.7.0"
 
 // PaymentKind is one of the constants below, or a value of a newer server.
 type PaymentKind string
@@ -289,6 +289,12 @@ var reads = map[string]bool{
 	"rpc.discover": true, "rule.list": true, "user.list": true,
 }
 
+var updates = map[string]bool{
+	"access.set": true, "account.update": true, "cluster.add": true, "cluster.lead": true,
+	"cluster.remove": true, "mandate.update": true, "period.set": true, "rule.update": true,
+	"user.update": true,
+}
+
 var eventTypes = map[EventType]bool{
 	"currency.created": true, "account.opened": true, "payment.posted": true, "cluster.upgraded": true,
 	"account.updated": true, "user.created": true, "user.updated": true, "key.created": true,
@@ -297,6 +303,28 @@ var eventTypes = map[EventType]bool{
 	"mandate.updated": true, "rule.updated": true, "payment.held": true, "payment.released": true,
 	"payment.expired": true, "payment.refused": true, "payment.pending": true,
 	"payment.approved": true, "payment.raised": true, "payment.lowered": true,
+}
+
+var notNull = map[string][]string{
+	"payment.create": {"valid_until", "hold_seconds", "up_to", "conditions", "use_expiring"},
+	"account.update": {"state", "overdraft", "tier", "expires_at"},
+	"user.create":    {"accounts", "rate"},
+	"user.update":    {"role", "accounts", "frozen", "rate", "may"},
+	"key.create":     {"until"},
+	"mandate.create": {"max", "until"},
+	"period.set":     {"closed_before", "window_seconds", "future_seconds", "date_expiries"},
+	"mandate.update": {"max", "until"},
+	"rule.update":    {"max", "counts_forced"},
+	"items":          {"valid_until", "hold_seconds", "up_to", "conditions", "use_expiring"},
+	"legs":           {"up_to"},
+	"conditions":     {"min", "max", "entries"},
+}
+
+var advice = map[string]string{
+	"role": "pass read, pay, operate or admin",
+	"max":  "pass a limit, or for a mandate unlimited",
+	"per":  "pass day, month or total for a sum, or payment for each payment alone",
+	"need": "with several approvers, pass the number of approvals",
 }
 
 // Event is a change of the ledger. Its Type says which members are set.
@@ -374,7 +402,7 @@ type Event struct {
 	To int64 `json:"to,omitempty"`
 	// State: open, frozen (cannot send) or closed (cannot send or receive)
 	State string `json:"state,omitempty"`
-	// Role: one of read, pay, operate, admin
+	// Role: read, pay, operate or admin
 	Role        string   `json:"role,omitempty"`
 	Accounts    []string `json:"accounts,omitempty"`
 	Fingerprint string   `json:"fingerprint,omitempty"`
@@ -395,8 +423,7 @@ type Event struct {
 	Debit  string  `json:"debit,omitempty"`
 	Credit string  `json:"credit,omitempty"`
 	Max    *Amount `json:"max,omitempty"`
-	// Per: the period that max applies to; days and months are in UTC; default payment; one of payment,
-	// day, month, total
+	// Per: one of payment, day, month, total
 	Per string `json:"per,omitempty"`
 	// Restores: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
@@ -404,7 +431,7 @@ type Event struct {
 	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
 	// Approvers: users who can approve payments above max, which are otherwise refused
 	Approvers []string `json:"approvers,omitempty"`
-	// Need: number of approvals required; default 1
+	// Need: number of approvals; required with several approvers
 	Need int64 `json:"need,omitempty"`
 	// WithinSeconds: seconds allowed for approval; default 86400
 	WithinSeconds int64 `json:"within_seconds,omitempty"`
@@ -530,12 +557,15 @@ type BatchItem struct {
 	Lower string `json:"lower,omitempty"`
 	// UseExpiring: short form: spend the expiring credit of debit first
 	UseExpiring bool `json:"use_expiring,omitempty"`
-	// All: a missing Total or amount is meant, and gets no warning. It is not sent
-	All bool `json:"-"`
+	// All: a missing Total of a sweep, or amount of a refund or capture, means as much as possible
+	All bool `json:"all,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p BatchItem) MarshalJSON() ([]byte, error) {
+	if err := p.check(); err != nil {
+		return nil, err
+	}
 	return marshal(p.wire())
 }
 
@@ -1242,12 +1272,15 @@ type SimulatedItem struct {
 	Lower string `json:"lower,omitempty"`
 	// UseExpiring: short form: spend the expiring credit of debit first
 	UseExpiring bool `json:"use_expiring,omitempty"`
-	// All: a missing Total or amount is meant, and gets no warning. It is not sent
-	All bool `json:"-"`
+	// All: a missing Total of a sweep, or amount of a refund or capture, means as much as possible
+	All bool `json:"all,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p SimulatedItem) MarshalJSON() ([]byte, error) {
+	if err := BatchItem(p).check(); err != nil {
+		return nil, err
+	}
 	return marshal(p.wire())
 }
 
@@ -2566,14 +2599,6 @@ type RPCDiscoverResult struct {
 	Components map[string]any `json:"components"`
 }
 
-// CurrencyCreateParams has the parameters of currency.create. Creates a currency; safe to retry.
-type CurrencyCreateParams struct {
-	// Code: code of the currency
-	Code string `json:"code"`
-	// Scale: decimals of its minor unit
-	Scale int `json:"scale"`
-}
-
 // AccountOpenParams has the parameters of account.open. Opens an account; safe to retry.
 type AccountOpenParams struct {
 	// ID: id of the new account
@@ -2662,12 +2687,15 @@ type PaymentCreateParams struct {
 	Lower string `json:"lower,omitempty"`
 	// UseExpiring: short form: spend the expiring credit of debit first
 	UseExpiring bool `json:"use_expiring,omitempty"`
-	// All: a missing Total or amount is meant, and gets no warning. It is not sent
-	All bool `json:"-"`
+	// All: a missing Total of a sweep, or amount of a refund or capture, means as much as possible
+	All bool `json:"all,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p PaymentCreateParams) MarshalJSON() ([]byte, error) {
+	if err := p.BatchItem().check(); err != nil {
+		return nil, err
+	}
 	return marshal(p.wire())
 }
 
@@ -2728,8 +2756,8 @@ func (p AccountUpdateParams) wire() any {
 type UserCreateParams struct {
 	// ID: id of the new user
 	ID string `json:"id"`
-	// Role: read, pay, operate or admin; default pay
-	Role string `json:"role,omitempty"`
+	// Role: read, pay, operate or admin
+	Role string `json:"role"`
 	// Accounts: accounts that the user can pay from: ids, "customer:*", "*"; default ID and ID:*
 	Accounts []string `json:"accounts,omitempty"`
 	// Fingerprint: SHA-256 of the user's first API key
@@ -2775,6 +2803,9 @@ type UserUpdateParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p UserUpdateParams) MarshalJSON() ([]byte, error) {
+	if err := p.check(); err != nil {
+		return nil, err
+	}
 	return marshal(p.wire())
 }
 
@@ -2818,13 +2849,6 @@ type KeyEndParams struct {
 	Number int64 `json:"number"`
 }
 
-// AccessSetParams has the parameters of access.set. Makes authentication required or optional; safe to
-// retry.
-type AccessSetParams struct {
-	// Closed: true: require an API key for every request
-	Closed bool `json:"closed"`
-}
-
 // MandateCreateParams has the parameters of mandate.create. Lets a user pay from accounts that it does
 // not own; safe to retry.
 type MandateCreateParams struct {
@@ -2838,9 +2862,9 @@ type MandateCreateParams struct {
 	Credit string `json:"credit,omitempty"`
 	// Currency: allow only this currency
 	Currency string `json:"currency,omitempty"`
-	// Max: spending limit; requires currency; default: no limit
+	// Max: spending limit, with currency and per; or unlimited
 	Max *Amount `json:"max,omitempty"`
-	// Per: the period that max applies to; days and months are in UTC; default payment; one of payment,
+	// Per: required with max: the period that it applies to; days and months are in UTC; one of payment,
 	// day, month, total
 	Per string `json:"per,omitempty"`
 	// Until: when the mandate expires
@@ -2849,6 +2873,8 @@ type MandateCreateParams struct {
 	Restores bool `json:"restores,omitempty"`
 	// RestoresUnapproved: a pending payment that ends unpaid returns to the period that counted it
 	RestoresUnapproved bool `json:"restores_unapproved,omitempty"`
+	// Unlimited: a missing Max means no limit
+	Unlimited bool `json:"unlimited,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2881,14 +2907,13 @@ type RuleCreateParams struct {
 	Currency string `json:"currency"`
 	// Max: the spending limit
 	Max *Amount `json:"max"`
+	// Per: the period that max applies to; days and months are in UTC; one of payment, day, month, total
+	Per string `json:"per"`
 	// Credit: limit only payments to these accounts; default: all
 	Credit string `json:"credit,omitempty"`
-	// Per: the period that max applies to; days and months are in UTC; default payment; one of payment,
-	// day, month, total
-	Per string `json:"per,omitempty"`
 	// Approvers: users who can approve payments above max, which are otherwise refused
 	Approvers []string `json:"approvers,omitempty"`
-	// Need: number of approvals required; default 1
+	// Need: number of approvals; required with several approvers
 	Need *int64 `json:"need,omitempty"`
 	// WithinSeconds: seconds allowed for approval; default 86400
 	WithinSeconds *int64 `json:"within_seconds,omitempty"`
@@ -3525,14 +3550,17 @@ type PayParams struct {
 	UseExpiring bool `json:"use_expiring,omitempty"`
 	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
 	Force bool `json:"force,omitempty"`
-	// All: a missing Total or amount is meant, and gets no warning. It is not sent
-	All bool `json:"-"`
+	// All: a missing Total of a sweep, or amount of a refund or capture, means as much as possible
+	All bool `json:"all,omitempty"`
 
 	NotPayParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p PayParams) MarshalJSON() ([]byte, error) {
+	if err := p.BatchItem().check(); err != nil {
+		return nil, err
+	}
 	return marshal(p.wire())
 }
 
@@ -3546,183 +3574,6 @@ func (p PayParams) wire() any {
 		EffectiveAt any `json:"effective_at,omitempty"`
 		ValidUntil  any `json:"valid_until,omitempty"`
 	}{plain(p), unlessZero(p.Legs), unlessZero(p.Conditions), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
-}
-
-// RefundParams has the parameters of Client.Refund.
-type RefundParams struct {
-	// ID: id of the payment and its idempotency key
-	ID string `json:"id"`
-	// Refund: id of a posted payment to refund; default amount: all that is not yet refunded
-	Refund string `json:"refund"`
-	// Amount: short form: minor units
-	Amount *Amount `json:"amount,omitempty"`
-	// Amounts: with an original: an amount for each of its legs, "0" allowed
-	Amounts []*Amount `json:"amounts,omitempty"`
-	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
-	Force bool `json:"force,omitempty"`
-	// Reference: your own identifier, unique among payments
-	Reference string `json:"reference,omitempty"`
-	// Metadata: any JSON object, stored as given
-	Metadata Metadata `json:"metadata,omitempty"`
-	// EffectiveAt: the time at which reports by effective time count it
-	EffectiveAt time.Time `json:"effective_at,omitempty"`
-	// ValidUntil: the payment is refused if ledger time is past this time
-	ValidUntil time.Time `json:"valid_until,omitempty"`
-	// AllCaptures: with refund: it names a hold, and refunds from all its captures
-	AllCaptures bool `json:"all_captures,omitempty"`
-
-	NotRefundParams
-}
-
-// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
-func (p RefundParams) MarshalJSON() ([]byte, error) {
-	return marshal(p.wire())
-}
-
-func (p RefundParams) wire() any {
-	type plain RefundParams
-	return struct {
-		plain
-		Amounts     any `json:"amounts,omitempty"`
-		Metadata    any `json:"metadata,omitempty"`
-		EffectiveAt any `json:"effective_at,omitempty"`
-		ValidUntil  any `json:"valid_until,omitempty"`
-	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
-}
-
-// HoldParams has the parameters of Client.Hold.
-type HoldParams struct {
-	// ID: id of the payment and its idempotency key
-	ID string `json:"id"`
-	// HoldSeconds: create a hold that expires after this many seconds
-	HoldSeconds int64 `json:"hold_seconds"`
-	// Debit: short form: account to debit
-	Debit string `json:"debit,omitempty"`
-	// Credit: short form: account to credit
-	Credit string `json:"credit,omitempty"`
-	// Amount: short form: minor units
-	Amount *Amount `json:"amount,omitempty"`
-	// Currency: short form: must be the currency of both accounts
-	Currency string `json:"currency,omitempty"`
-	// Legs: 1 to 64 legs instead of the short form
-	Legs []Leg `json:"legs,omitempty"`
-	// UpTo: short form: amount is a ceiling; take what the source has
-	UpTo bool `json:"up_to,omitempty"`
-	// Total: with up_to legs: the exact sum of all legs
-	Total *Amount `json:"total,omitempty"`
-	// Conditions: 1 to 8 tests of accounts that must all pass
-	Conditions []Condition `json:"conditions,omitempty"`
-	// Reference: your own identifier, unique among payments
-	Reference string `json:"reference,omitempty"`
-	// Metadata: any JSON object, stored as given
-	Metadata Metadata `json:"metadata,omitempty"`
-	// EffectiveAt: the time at which reports by effective time count it
-	EffectiveAt time.Time `json:"effective_at,omitempty"`
-	// ValidUntil: the payment is refused if ledger time is past this time
-	ValidUntil time.Time `json:"valid_until,omitempty"`
-	// UseExpiring: short form: spend the expiring credit of debit first
-	UseExpiring bool `json:"use_expiring,omitempty"`
-	// All: a missing Total or amount is meant, and gets no warning. It is not sent
-	All bool `json:"-"`
-
-	NotHoldParams
-}
-
-// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
-func (p HoldParams) MarshalJSON() ([]byte, error) {
-	return marshal(p.wire())
-}
-
-func (p HoldParams) wire() any {
-	type plain HoldParams
-	return struct {
-		plain
-		Legs        any `json:"legs,omitempty"`
-		Conditions  any `json:"conditions,omitempty"`
-		Metadata    any `json:"metadata,omitempty"`
-		EffectiveAt any `json:"effective_at,omitempty"`
-		ValidUntil  any `json:"valid_until,omitempty"`
-	}{plain(p), unlessZero(p.Legs), unlessZero(p.Conditions), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
-}
-
-// CaptureParams has the parameters of Client.Capture.
-type CaptureParams struct {
-	// ID: id of the payment and its idempotency key
-	ID string `json:"id"`
-	// Capture: id of a hold to capture; the remainder is released
-	Capture string `json:"capture"`
-	// Amount: short form: minor units
-	Amount *Amount `json:"amount,omitempty"`
-	// Amounts: with an original: an amount for each of its legs, "0" allowed
-	Amounts []*Amount `json:"amounts,omitempty"`
-	// Keep: with capture and an amount: the rest stays held
-	Keep bool `json:"keep,omitempty"`
-	// Reference: your own identifier, unique among payments
-	Reference string `json:"reference,omitempty"`
-	// Metadata: any JSON object, stored as given
-	Metadata Metadata `json:"metadata,omitempty"`
-	// EffectiveAt: the time at which reports by effective time count it
-	EffectiveAt time.Time `json:"effective_at,omitempty"`
-	// ValidUntil: the payment is refused if ledger time is past this time
-	ValidUntil time.Time `json:"valid_until,omitempty"`
-
-	NotCaptureParams
-}
-
-// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
-func (p CaptureParams) MarshalJSON() ([]byte, error) {
-	return marshal(p.wire())
-}
-
-func (p CaptureParams) wire() any {
-	type plain CaptureParams
-	return struct {
-		plain
-		Amounts     any `json:"amounts,omitempty"`
-		Metadata    any `json:"metadata,omitempty"`
-		EffectiveAt any `json:"effective_at,omitempty"`
-		ValidUntil  any `json:"valid_until,omitempty"`
-	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
-}
-
-// RaiseParams has the parameters of Client.Raise.
-type RaiseParams struct {
-	// ID: id of the payment and its idempotency key
-	ID string `json:"id"`
-	// Raise: id of a hold: adds amounts to it, or extends it by hold_seconds
-	Raise string `json:"raise"`
-	// Amount: short form: minor units
-	Amount *Amount `json:"amount,omitempty"`
-	// Amounts: with an original: an amount for each of its legs, "0" allowed
-	Amounts []*Amount `json:"amounts,omitempty"`
-	// HoldSeconds: create a hold that expires after this many seconds
-	HoldSeconds *int64 `json:"hold_seconds,omitempty"`
-	// Reference: your own identifier, unique among payments
-	Reference string `json:"reference,omitempty"`
-	// Metadata: any JSON object, stored as given
-	Metadata Metadata `json:"metadata,omitempty"`
-	// EffectiveAt: the time at which reports by effective time count it
-	EffectiveAt time.Time `json:"effective_at,omitempty"`
-	// ValidUntil: the payment is refused if ledger time is past this time
-	ValidUntil time.Time `json:"valid_until,omitempty"`
-
-	NotRaiseParams
-}
-
-// MarshalJSON omits zero times and nil slices and maps, but not empty ones.
-func (p RaiseParams) MarshalJSON() ([]byte, error) {
-	return marshal(p.wire())
-}
-
-func (p RaiseParams) wire() any {
-	type plain RaiseParams
-	return struct {
-		plain
-		Amounts     any `json:"amounts,omitempty"`
-		Metadata    any `json:"metadata,omitempty"`
-		EffectiveAt any `json:"effective_at,omitempty"`
-		ValidUntil  any `json:"valid_until,omitempty"`
-	}{plain(p), unlessZero(p.Amounts), unlessZero(p.Metadata), unlessZero(p.EffectiveAt), unlessZero(p.ValidUntil)}
 }
 
 // ReserveParams has the parameters of Client.Reserve.
@@ -3759,14 +3610,17 @@ type ReserveParams struct {
 	UseExpiring bool `json:"use_expiring,omitempty"`
 	// Force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may
 	Force bool `json:"force,omitempty"`
-	// All: a missing Total or amount is meant, and gets no warning. It is not sent
-	All bool `json:"-"`
+	// All: a missing Total of a sweep, or amount of a refund or capture, means as much as possible
+	All bool `json:"all,omitempty"`
 
 	NotReserveParams
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p ReserveParams) MarshalJSON() ([]byte, error) {
+	if err := p.BatchItem().check(); err != nil {
+		return nil, err
+	}
 	return marshal(p.wire())
 }
 
@@ -3810,6 +3664,9 @@ type ReserveMoreParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p ReserveMoreParams) MarshalJSON() ([]byte, error) {
+	if err := p.BatchItem().check(); err != nil {
+		return nil, err
+	}
 	return marshal(p.wire())
 }
 
@@ -3848,12 +3705,14 @@ type LowerParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p LowerParams) MarshalJSON() ([]byte, error) {
+	if err := p.BatchItem().check(); err != nil {
+		return nil, err
+	}
 	return marshal(p.wire())
 }
 
 func (p LowerParams) wire() any {
 	type plain LowerParams
-	p.Amount = neverAll(p.Amount, p.Amounts)
 	return struct {
 		plain
 		Amounts     any `json:"amounts,omitempty"`
@@ -3891,12 +3750,14 @@ type CaptureAmountParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p CaptureAmountParams) MarshalJSON() ([]byte, error) {
+	if err := p.BatchItem().check(); err != nil {
+		return nil, err
+	}
 	return marshal(p.wire())
 }
 
 func (p CaptureAmountParams) wire() any {
 	type plain CaptureAmountParams
-	p.Amount = neverAll(p.Amount, p.Amounts)
 	return struct {
 		plain
 		Amounts     any `json:"amounts,omitempty"`
@@ -3967,12 +3828,14 @@ type RefundAmountParams struct {
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
 func (p RefundAmountParams) MarshalJSON() ([]byte, error) {
+	if err := p.BatchItem().check(); err != nil {
+		return nil, err
+	}
 	return marshal(p.wire())
 }
 
 func (p RefundAmountParams) wire() any {
 	type plain RefundAmountParams
-	p.Amount = neverAll(p.Amount, p.Amounts)
 	return struct {
 		plain
 		Amounts     any `json:"amounts,omitempty"`
@@ -4095,49 +3958,6 @@ type NotPayParams struct {
 	ForeignLower       foreignLower       `json:"lower,omitempty"`
 	ForeignAmounts     foreignAmounts     `json:"amounts,omitempty"`
 	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
-}
-
-// NotRefundParams makes json.Unmarshal reject another kind of payment.
-// It is exported only so that go-cmp can compare parameters.
-type NotRefundParams struct {
-	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
-	ForeignCapture     foreignCapture     `json:"capture,omitempty"`
-	ForeignRelease     foreignRelease     `json:"release,omitempty"`
-	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
-	ForeignLower       foreignLower       `json:"lower,omitempty"`
-	ForeignKeep        foreignKeep        `json:"keep,omitempty"`
-}
-
-// NotHoldParams makes json.Unmarshal reject another kind of payment.
-// It is exported only so that go-cmp can compare parameters.
-type NotHoldParams struct {
-	ForeignRefund  foreignRefund  `json:"refund,omitempty"`
-	ForeignCapture foreignCapture `json:"capture,omitempty"`
-	ForeignRelease foreignRelease `json:"release,omitempty"`
-	ForeignRaise   foreignRaise   `json:"raise,omitempty"`
-	ForeignLower   foreignLower   `json:"lower,omitempty"`
-	ForeignAmounts foreignAmounts `json:"amounts,omitempty"`
-	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
-}
-
-// NotCaptureParams makes json.Unmarshal reject another kind of payment.
-// It is exported only so that go-cmp can compare parameters.
-type NotCaptureParams struct {
-	ForeignHoldSeconds foreignHoldSeconds `json:"hold_seconds,omitempty"`
-	ForeignRefund      foreignRefund      `json:"refund,omitempty"`
-	ForeignRelease     foreignRelease     `json:"release,omitempty"`
-	ForeignRaise       foreignRaise       `json:"raise,omitempty"`
-	ForeignLower       foreignLower       `json:"lower,omitempty"`
-}
-
-// NotRaiseParams makes json.Unmarshal reject another kind of payment.
-// It is exported only so that go-cmp can compare parameters.
-type NotRaiseParams struct {
-	ForeignRefund  foreignRefund  `json:"refund,omitempty"`
-	ForeignCapture foreignCapture `json:"capture,omitempty"`
-	ForeignRelease foreignRelease `json:"release,omitempty"`
-	ForeignLower   foreignLower   `json:"lower,omitempty"`
-	ForeignKeep    foreignKeep    `json:"keep,omitempty"`
 }
 
 // NotReserveParams makes json.Unmarshal reject another kind of payment.
@@ -4351,53 +4171,6 @@ func (p PayParams) SimulatedItem() SimulatedItem {
 }
 
 // BatchItem returns the payment as an item for Payment.Batch.
-func (p HoldParams) BatchItem() BatchItem {
-	return BatchItem{
-		ID:          unlessForeign(p.ID, p.NotHoldParams),
-		HoldSeconds: &p.HoldSeconds,
-		Debit:       p.Debit,
-		Credit:      p.Credit,
-		Amount:      p.Amount,
-		Currency:    p.Currency,
-		Legs:        p.Legs,
-		UpTo:        p.UpTo,
-		Total:       p.Total,
-		Conditions:  p.Conditions,
-		Reference:   p.Reference,
-		Metadata:    p.Metadata,
-		EffectiveAt: p.EffectiveAt,
-		ValidUntil:  p.ValidUntil,
-		UseExpiring: p.UseExpiring,
-		All:         p.All,
-	}
-}
-
-// SimulatedItem returns the payment as an item for Payment.Simulate.
-func (p HoldParams) SimulatedItem() SimulatedItem {
-	return SimulatedItem(p.BatchItem())
-}
-
-// BatchItem returns the payment as an item for Payment.Batch.
-func (p RaiseParams) BatchItem() BatchItem {
-	return BatchItem{
-		ID:          unlessForeign(p.ID, p.NotRaiseParams),
-		Raise:       p.Raise,
-		Amount:      p.Amount,
-		Amounts:     p.Amounts,
-		HoldSeconds: p.HoldSeconds,
-		Reference:   p.Reference,
-		Metadata:    p.Metadata,
-		EffectiveAt: p.EffectiveAt,
-		ValidUntil:  p.ValidUntil,
-	}
-}
-
-// SimulatedItem returns the payment as an item for Payment.Simulate.
-func (p RaiseParams) SimulatedItem() SimulatedItem {
-	return SimulatedItem(p.BatchItem())
-}
-
-// BatchItem returns the payment as an item for Payment.Batch.
 func (p ReserveParams) BatchItem() BatchItem {
 	return BatchItem{
 		ID:          unlessForeign(p.ID, p.NotReserveParams),
@@ -4451,7 +4224,7 @@ func (p LowerParams) BatchItem() BatchItem {
 	return BatchItem{
 		ID:          unlessForeign(p.ID, p.NotLowerParams),
 		Lower:       p.Lower,
-		Amount:      neverAll(p.Amount, p.Amounts),
+		Amount:      p.Amount,
 		Amounts:     p.Amounts,
 		Reference:   p.Reference,
 		Metadata:    p.Metadata,
@@ -4470,7 +4243,7 @@ func (p CaptureAmountParams) BatchItem() BatchItem {
 	return BatchItem{
 		ID:          unlessForeign(p.ID, p.NotCaptureAmountParams),
 		Capture:     p.Capture,
-		Amount:      neverAll(p.Amount, p.Amounts),
+		Amount:      p.Amount,
 		Amounts:     p.Amounts,
 		Keep:        p.Keep,
 		Reference:   p.Reference,
@@ -4509,7 +4282,7 @@ func (p RefundAmountParams) BatchItem() BatchItem {
 	return BatchItem{
 		ID:          unlessForeign(p.ID, p.NotRefundAmountParams),
 		Refund:      p.Refund,
-		Amount:      neverAll(p.Amount, p.Amounts),
+		Amount:      p.Amount,
 		Amounts:     p.Amounts,
 		Force:       p.Force,
 		Reference:   p.Reference,
@@ -4563,39 +4336,31 @@ func (p ReleaseParams) SimulatedItem() SimulatedItem {
 }
 
 // unwrap returns the value to encode. For a typed payment, it bypasses MarshalJSON, whose output
-// encoding/json would parse again, and also returns the traits.
-func unwrap(params any) (value any, t traits, typed bool) {
+// encoding/json would parse again, and also returns the traits and the error that MarshalJSON would.
+func unwrap(params any) (value any, t traits, typed bool, err error) {
 	switch p := params.(type) {
 	case PaymentCreateParams:
-		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), Refund: p.Refund, Capture: p.Capture, Release: p.Release, Raise: p.Raise, Lower: p.Lower, UseExpiring: p.UseExpiring}, true
+		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), Refund: p.Refund, Capture: p.Capture, Release: p.Release, Raise: p.Raise, Lower: p.Lower, UseExpiring: p.UseExpiring}, true, p.BatchItem().check()
 	case PayParams:
-		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), UseExpiring: p.UseExpiring}, true
-	case RefundParams:
-		return p.wire(), traits{ID: p.ID, Refund: p.Refund}, true
-	case HoldParams:
-		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), UseExpiring: p.UseExpiring}, true
-	case CaptureParams:
-		return p.wire(), traits{ID: p.ID, Capture: p.Capture}, true
-	case RaiseParams:
-		return p.wire(), traits{ID: p.ID, Raise: p.Raise}, true
+		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), UseExpiring: p.UseExpiring}, true, p.BatchItem().check()
 	case ReserveParams:
-		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), UseExpiring: p.UseExpiring}, true
+		return p.wire(), traits{ID: p.ID, Legs: make([]struct{}, len(p.Legs)), UseExpiring: p.UseExpiring}, true, p.BatchItem().check()
 	case ReserveMoreParams:
-		return p.wire(), traits{ID: p.ID, Raise: p.Raise}, true
+		return p.wire(), traits{ID: p.ID, Raise: p.Raise}, true, p.BatchItem().check()
 	case LowerParams:
-		return p.wire(), traits{ID: p.ID, Lower: p.Lower}, true
+		return p.wire(), traits{ID: p.ID, Lower: p.Lower}, true, p.BatchItem().check()
 	case CaptureAmountParams:
-		return p.wire(), traits{ID: p.ID, Capture: p.Capture}, true
+		return p.wire(), traits{ID: p.ID, Capture: p.Capture}, true, p.BatchItem().check()
 	case CaptureAllParams:
-		return p.wire(), traits{ID: p.ID, Capture: p.Capture}, true
+		return p.wire(), traits{ID: p.ID, Capture: p.Capture}, true, nil
 	case RefundAmountParams:
-		return p.wire(), traits{ID: p.ID, Refund: p.Refund}, true
+		return p.wire(), traits{ID: p.ID, Refund: p.Refund}, true, p.BatchItem().check()
 	case RefundAllParams:
-		return p.wire(), traits{ID: p.ID, Refund: p.Refund}, true
+		return p.wire(), traits{ID: p.ID, Refund: p.Refund}, true, nil
 	case ReleaseParams:
-		return p.wire(), traits{ID: p.ID, Release: p.Release}, true
+		return p.wire(), traits{ID: p.ID, Release: p.Release}, true, nil
 	}
-	return params, t, false
+	return params, t, false, nil
 }
 
 func (s *scanner) readPaymentCreateResult(v *PaymentCreateResult) {

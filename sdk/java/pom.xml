@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>payledger</groupId>
   <artifactId>payledger</artifactId>
-  <version>0.6.3</version>
+  <version>0.7.0</version>
   <name>payledger</name>
   <description>The client library for payledger, a replicated double-entry ledger.</description>
   <licenses>

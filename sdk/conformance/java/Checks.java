@@ -93,7 +93,7 @@ final class Checks {
     fails(bad, "UUID", () -> client.call("payment.create", payment().toJson().put("id", "order")));
     fails(bad, "option key", () -> client.call("session.login", payment().toJson()));
     fails(bad, "cursor", () -> client.follow(new FollowParams()));
-    fails(NullPointerException.class, "amount", () -> new RefundParams().amount(null));
+    fails(NullPointerException.class, "amount", () -> new RefundAmountParams().amount(null));
     fails(RefusedException.class, "amount",
         () -> client.pay(new PayParams(payment().toJson().put("amount", 19.99))));
     Thread.currentThread().interrupt();
@@ -237,11 +237,11 @@ final class Checks {
   private static void aProvisionalResultGetsOneWarning(Client client) {
     List<String> warnings = new ArrayList<>();
     Logger.getLogger("").getHandlers()[0].setFilter(record -> !warnings.add(record.getMessage()));
-    AccountGetParams params = new AccountGetParams().id("shop").at(1798761600);
+    AccountGetParams params = new AccountGetParams().id("shop").at(Instant.parse("2200-01-01T00:00:00Z"));
     client.account().get(params);
     String warning = client.account().get(params).warning();
-    client.account().get(params.at(1798848000).finalOnly(false));
+    client.account().get(params.at(Instant.parse("2200-01-02T00:00:00Z")).finalOnly(false));
     equal(List.of("account.get: " + warning), warnings);
-    fails(RefusedException.class, "2027-01-02", () -> client.account().get(params.finalOnly(true)));
+    fails(RefusedException.class, "not reached", () -> client.account().get(params.finalOnly(true)));
   }
 }

@@ -125,7 +125,8 @@ final class Driver {
   private static Client open(String name, JsonNode options, JsonNode own) {
     AtomicInteger count = new AtomicInteger();
     RETRIES.put(name, count);
-    ClientBuilder builder = own == null ? Client.builder().key(options.path("key").asText())
+    ClientBuilder builder = own == null
+        ? Client.builder().key(options.has("key") ? options.get("key").textValue() : "")
         : Client.withKey(own.get(0).textValue());
     CLIENTS.put(name, builder.nodes(Json.read(options.get("nodes"), String[].class))
         .ca(options.path("ca").textValue()).inOrder(options.path("in_order").asBoolean())
@@ -203,6 +204,10 @@ final class Driver {
     Params params = (Params) type.getConstructor().newInstance();
     for (String field : (Iterable<String>) fields::fieldNames) {
       JsonNode value = fields.get(field);
+      if (field.equals("max") && value.asText().equals("unlimited")) {
+        type.getMethod("unlimited").invoke(params);
+        continue;
+      }
       Method setter = List.of(type.getMethods()).stream()
           .filter(one -> one.getName().equals(camel(field)) && one.getParameterCount() == 1)
           .filter(one -> (one.getParameterTypes()[0] == long.class) == value.isNumber())

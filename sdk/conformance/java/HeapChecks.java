@@ -233,11 +233,12 @@ final class HeapChecks {
     Client client = client();
     ReserveParams hold =
         new ReserveParams().id(Ids.newId()).debit("bank").credit("shop").amount(5).holdSeconds(600);
-    client.release(new ReleaseParams().id(Ids.newId()).release(client.reserve(hold).id()));
+    var batch = new PaymentBatchParams().mode(BatchMode.ATOMIC).items(hold.toBatchItem());
+    client.payment().batch(batch);
+    client.release(new ReleaseParams().id(Ids.newId()).release(hold.id()));
     LOGGER.setFilter(record -> {
       throw new OutOfMemoryError("simulated");
     });
-    requireUnknown(client.payment().batchAsync(
-        new PaymentBatchParams().mode(BatchMode.INDEPENDENT).items(hold.toBatchItem())));
+    requireUnknown(client.payment().batchAsync(batch));
   }
 }

@@ -9,14 +9,14 @@ from typing import Any, Coroutine, Mapping, Sequence
 
 from ._async_api import Api
 from ._call import Call
+from ._checks import OMITTED, check_amount, present
 from ._errors import LedgerError, Refused
 from ._flight import REQUESTS_MAX
-from ._json import Fields, present
+from ._json import Fields
 from ._lanes import AsyncRoute, Lane, PaymentLane
 from ._listing import AsyncListing, Query
-from ._settings import KEY_OMITTED, TIMEOUT_DEFAULT, Settings, required_key
-from ._wrappers import (check_defaults, check_fields, check_nulls, check_result, needs_look_up,
-                        require_held, tallied, with_statuses)
+from ._settings import TIMEOUT_DEFAULT, Settings, required_key
+from ._wrappers import check_result, needs_look_up, require_held, tallied, with_statuses
 from .types import Event, EventListResult, EventType
 
 
@@ -35,8 +35,7 @@ class AsyncClient(Api):
         in_order: start at the first node, fail over in the given order, and measure nothing.
     """
 
-    def __init__(self, nodes: str | Sequence[str] | None = None, *,
-                 key: str | None = KEY_OMITTED,
+    def __init__(self, nodes: str | Sequence[str] | None = None, *, key: str = OMITTED,
                  ca: str | None = None, timeout: float = TIMEOUT_DEFAULT,
                  coalesce: bool = True, in_order: bool = False) -> None:
         super().__init__()
@@ -73,7 +72,6 @@ class AsyncClient(Api):
     def call(self, method: str, params: Mapping[str, Any] | None = None, *,
              timeout: float | None = None) -> Coroutine[Any, Any, Any]:
         """Calls any method, including one that is newer than this library."""
-        check_nulls(method, params, self._route.warn)
         return self._run(Call(method, {} if params is None else params, self._limit(timeout)))
 
     async def scale(self, code: str, *, timeout: float | None = None) -> int:
@@ -96,8 +94,8 @@ class AsyncClient(Api):
         Outages are retried for ever, or for `timeout` seconds if that is given. Store the cursor
         in the same transaction as its effects.
         """
-        fields = present([], {"from": from_, "cursor": cursor, "accounts": accounts,
-                              "types": types, "user": user, "limit": limit})
+        fields = present([], [], {"from": from_, "cursor": cursor, "accounts": accounts,
+                                  "types": types, "user": user, "limit": limit})
         outage = math.inf if timeout is None else timeout
         query = Query("event.list", "events", fields, outage, feed=True)
         return AsyncListing(query, self._run, lambda: self._closed)
@@ -120,7 +118,6 @@ class AsyncClient(Api):
         return self._settings.timeout if timeout is None else timeout
 
     def _call(self, method: str, fields: Fields, timeout: float | None) -> Any:
-        check_defaults(method, fields, self._route.warn)
         return self.call(method, fields, timeout=timeout)
 
     async def _finish(self, method: str, fields: Fields, timeout: float | None) -> Any:
@@ -135,21 +132,19 @@ class AsyncClient(Api):
         return AsyncListing(query, self._run, lambda: self._closed)
 
     def _tallied(self, method: str, fields: Fields, timeout: float | None) -> Any:
-        check_nulls(method, fields, self._route.warn)
-
         async def run(call: Call) -> Any:
-            return tallied(await self._run(call), self._route.warn)
+            return tallied(await self._run(call), fields["mode"], self._route.warn)
         return run(Call(method, with_statuses(fields), self._limit(timeout)))
 
     def _pay(self, name: str, fields: Fields, timeout: float | None, posts: bool) -> Any:
-        check_fields(name, fields, self._route.warn)
+        check_amount(name, fields)
         call = Call("payment.create", fields, self._limit(timeout))
         call.posts = posts
         return self._run(call) if posts else self._run_checked(name, call)
 
     async def _run_checked(self, name: str, call: Call) -> Any:
         result = await self._run(call)
-        check_result(name, result, self._route.warn)
+        check_result(name, result)
         if needs_look_up(name, result):
             try:
                 hold = await self.payment.get(id=result["original"], timeout=call.timeout)

@@ -5,10 +5,11 @@ import re
 import time
 from typing import TYPE_CHECKING, Any, Mapping
 
+from ._checks import checked
 from ._errors import LedgerError, OutcomeUnknown, Pending, Refused, Unavailable
 from ._json import Fields, encode
 from ._settings import check_timeout
-from ._tables import READS
+from ._tables import READS, UPDATES
 from ._values import UUID_TEXT
 
 if TYPE_CHECKING:
@@ -39,9 +40,9 @@ class Call:
             raise ValueError(f"{method!r} is not a method name")
         if method in BOUND_TO_A_CONNECTION:
             raise ValueError(f"{method} cannot be called directly; use the option key or follow()")
-        self.method = method
+        self.method, fields = method, checked(method, fields)
         # final=False only turns off the warning about a provisional result. Older nodes reject it.
-        self.warns = not isinstance(fields, Mapping) or fields.get("final") is not False
+        self.warns = fields.get("final") is not False
         self.params = encode(fields if self.warns else {
             name: value for name, value in fields.items() if name != "final"})
         if len(self.params) > PARAMS_BYTES_MAX:
@@ -56,6 +57,8 @@ class Call:
         if any(map(fields.get, ("refund", "capture", "release", "raise", "lower", "use_expiring"))):
             self.legs = FOLLOW_UP_LEGS
         self.write = method not in READS
+        # A second execution could undo what another caller has changed since the first.
+        self.unrepeatable = method in UPDATES and fields.get("if_seq") is None
         self.poll = method == "event.list" and fields.get("wait") is True
         self.timeout = check_timeout(timeout)
         self.deadline = time.monotonic() + timeout
@@ -74,6 +77,9 @@ class Call:
             raise self.error
         if self.posts and self.result["status"] != "posted":
             raise Pending(self.result)
+        if self.method in ("mandate.create", "rule.create") and self.result.get("ended"):
+            raise Refused(f"{self.result['id']} has ended, and ids cannot be reused: choose a new "
+                          "id", "ended", {"retryable": False, "recorded": True})
         return self.result
 
     def suspect(self) -> None:
@@ -116,9 +122,10 @@ class Call:
 
     def unknown(self, cause: LedgerError) -> OutcomeUnknown:
         subject = f"{self.method} {self.id}" if self.id else self.method
-        return OutcomeUnknown(
-            f"the outcome of {subject} is unknown; send it again unchanged, never with a new "
-            f"id. Cause: {cause}", cause.code, {"recorded": None}, self.id, cause)
+        advice = ("read the current state before you send it again, or pass if_seq to an update"
+                  if self.unrepeatable else "send it again unchanged, never with a new id")
+        return OutcomeUnknown(f"the outcome of {subject} is unknown; {advice}. Cause: {cause}",
+                              cause.code, {"recorded": None}, self.id, cause)
 
 
 def retry_after(error: Fields) -> float:

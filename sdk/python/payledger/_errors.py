@@ -10,7 +10,7 @@ class LedgerError(Exception):
     """The base class of every failure that the ledger or the network causes.
 
     Attributes:
-        code: the protocol's error code, or `unreachable`, `closed` or `pending`.
+        code: the protocol's error code, or `unreachable`, `closed`, `pending` or `ended`.
         data: the protocol's `error.data` (see `types.ErrorData`). Empty if no node answered.
         id: the id of the payment, if the call was about one.
         cause: the error that led to this one, if any.
@@ -43,7 +43,7 @@ class Unavailable(LedgerError):
 
 
 class OutcomeUnknown(LedgerError):
-    """The write may have been executed, or may still be. Send it again with the same id."""
+    """The write may have been executed, or may still be. Send a payment again with the same id."""
 
     __module__ = "payledger"
 

@@ -21,7 +21,6 @@ BACKOFF_SECONDS_MAX = 1.0
 GENERATION_SECONDS_MIN = 0.25  # so that a stream of errors causes few handshakes
 REQUESTS_MAX = 64  # in flight, not counting coalesced payments and polls
 WARNINGS_MAX = 100  # different ones in the life of a client
-UNIX_TIME = "is a Unix time"  # in the error about a seq that follow would wait for in vain
 # How a node that expects TLS answers a request without it.
 HANG_UP = re.compile(r"(?im)^  (http|ws):.*(closed|reset|disconnected|broken pipe)")
 
@@ -115,12 +114,15 @@ class Flight:
             id_, method.encode(), with_floor(params, floor) if floor else params)
         self.attempt = Attempt(route.nodes[turn % len(route.nodes)], turn, route.generation, id_,
                                body, poll, max(self.seconds, POLL_SECONDS if poll else 0), floor)
+        if self.calls[0].unrepeatable:
+            self.attempt.patience = ATTEMPT_SECONDS_MAX
         return self.attempt
 
     def timed_out(self, attempt: Attempt) -> Failure:
         attempt.abandoned = attempt.timed_out = True
         self.seconds = min(2 * self.seconds, ATTEMPT_SECONDS_MAX)
-        return Failure(f"{attempt.silence()} within {attempt.seconds:g} s")
+        seconds = attempt.seconds + attempt.patience * attempt.sent
+        return Failure(f"{attempt.silence()} within {seconds:g} s")
 
     def land(self, attempt: Attempt, outcome: Fields | Failure) -> float:
         """Applies the outcome of an attempt. Returns the seconds to wait before the next one."""
@@ -165,6 +167,9 @@ class Flight:
                         wait = max(wait, retry_after(call.last), BACKOFF_SECONDS)
         self.calls = [call for call in self.calls if not call.done()]
         if not self.calls:
+            return 0.0
+        if self.calls[0].unrepeatable and self.calls[0].doubt:
+            route.give_up(self.calls[0], "no final answer, and a retry could undo a later change")
             return 0.0
         if len(self.hopeless) == len(route.nodes) or self.calls[0].once:
             for call in self.calls:
@@ -215,8 +220,6 @@ class Flight:
     def deliver(self, call: Call, reply: Fields) -> None:
         call.last = None
         if "error" in reply:
-            if UNIX_TIME in reply["error"]["message"] and reply["error"]["data"].get("retryable"):
-                self.route.warn(f"{call.method}: {reply['error']['message']}")
             call.refuse(decode(reply["error"]))
         else:
             result = reply["result"]

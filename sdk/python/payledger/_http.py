@@ -148,9 +148,10 @@ class Pool:
         self.generation = 0  # of the idle connections
         self.closing = False
 
-    def send(self, attempt: Attempt, deadline: float, following: bool) -> Fields:
+    def send(self, attempt: Attempt, end: float, following: bool) -> Fields:
+        deadline = min(end, time.monotonic() + attempt.seconds)
         connection = self._take(attempt) or Connection(attempt.url, self.settings, deadline)
-        connection.deadline = deadline
+        connection.deadline = min(end, deadline + attempt.patience)
         reusable = False
         try:
             if following:

@@ -1,67 +1,24 @@
 """Converts between the application's values and the protocol's JSON."""
 from __future__ import annotations
 
-import functools
 import json
 import math
 import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timezone
 from decimal import Decimal
-from typing import Any, Callable, Dict, TypeVar, cast
+from typing import Any, Callable, Dict
 from uuid import UUID
 
 from ._tables import AMOUNT_NAMES
 from ._values import is_integer
 
 Fields = Dict[str, Any]
-Method = TypeVar("Method", bound=Callable[..., Any])
 
 DEPTH_MAX = 64
 _is_digits = re.compile(r"-?[0-9]+").fullmatch
 _quote: Callable[[str], str] = getattr(json.encoder, "encode_basestring")
 loads = json.JSONDecoder(parse_float=Decimal).decode
-
-
-class _Omitted:
-    def __repr__(self) -> str:
-        return "OMITTED"
-
-
-OMITTED: Any = _Omitted()  # the default of the arguments in which None gets a warning
-
-
-class Present(Dict[str, Any]):
-    """The fields that have a value."""
-    given: Fields  # all arguments
-
-
-def present(required: Sequence[str], fields: Fields) -> Fields:
-    """Drops the optional fields that are None."""
-    for name in required:
-        # Without hold_seconds, for example, a hold would be posted as a payment.
-        if fields[name] is None:
-            raise TypeError(f"{name} is required and must not be None")
-    found = Present({name: value for name, value in fields.items()
-                     if value is not None and value is not OMITTED})
-    found.given = fields
-    return found
-
-
-def takes_metadata(method: Method) -> Method:
-    """Adds the remedy to Python's error about an unknown keyword."""
-    @functools.wraps(method)
-    def explained(*arguments: Any, **fields: Any) -> Any:
-        try:
-            return method(*arguments, **fields)
-        except TypeError as error:
-            if "unexpected keyword argument" in str(error):
-                is_side = any(f"'{name}'" in str(error) for name in ("from", "from_", "to"))
-                hint = ("a payment's accounts are debit and credit" if is_side
-                        else "put your own data in metadata")
-                error.args = (f"{error} ({hint})",)
-            raise
-    return cast(Method, explained)
 
 
 def _write(value: Any, name: str | None, path: str, depth: int) -> str:

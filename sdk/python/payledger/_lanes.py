@@ -88,6 +88,8 @@ class AsyncFlight(Flight):
             self.route.count(0 if attempt.poll else 1)
             try:
                 await self._sleep(attempt.seconds)
+                if attempt.patience and attempt.sent and not (attempt.abandoned or task.done()):
+                    await self._sleep(attempt.patience)
             finally:
                 self.route.count(0 if attempt.poll else -1)
                 finished = not task.cancel() and not task.cancelled()

@@ -1,18 +1,17 @@
 """The options of a client, and their validation."""
 from __future__ import annotations
 
-import logging
 import os
 import re
 import ssl
 from pathlib import Path
-from typing import Any, Sequence
+from typing import Sequence
 from urllib.parse import urlsplit
 
+from ._checks import OMITTED
 from ._tables import VERSION
 
 TIMEOUT_DEFAULT = 15.0
-KEY_OMITTED: Any = ...  # unlike None, which may be the result of a failed look-up
 
 
 def required_key(key: str | None) -> str:
@@ -62,15 +61,15 @@ def _environment_ca() -> str | None:
 
 
 class Settings:
-    def __init__(self, nodes: str | Sequence[str] | None, key: str | None, ca: str | None,
+    def __init__(self, nodes: str | Sequence[str] | None, key: str, ca: str | None,
                  timeout: float, in_order: bool) -> None:
         if not isinstance(in_order, bool):
             raise TypeError(f"in_order must be a bool, not {type(in_order).__name__}")
         self.in_order = in_order
-        if key is None and os.environ.get("PAYLEDGER_KEY"):
-            logging.getLogger("payledger").warning(
-                "key=None falls back to PAYLEDGER_KEY; omit the key, or use with_key")
-        key = None if key is KEY_OMITTED else key
+        if key is None:
+            raise TypeError('key must not be None: pass a key, "" for none, or omit it to use '
+                            "PAYLEDGER_KEY")
+        key = os.environ.get("PAYLEDGER_KEY", "") if key is OMITTED else key
         for name, value in (("key", key), ("ca", ca)):
             if value is not None and not isinstance(value, str):
                 raise TypeError(f"{name} must be a str, not {type(value).__name__}")
@@ -83,7 +82,7 @@ class Settings:
         self.nodes = list(dict.fromkeys(_node_url(node, ca is not None) for node in nodes))
         if not self.nodes:
             raise ValueError("no nodes: pass nodes or set PAYLEDGER_NODES")
-        self.key = (os.environ.get("PAYLEDGER_KEY", "") if key is None else key).strip()
+        self.key = key.strip()
         if self.key and not re.fullmatch(r"plk1_[A-Za-z0-9_-]{43}", self.key):
             raise ValueError("the key is malformed: an API key is plk1_ followed by 43 characters")
         self.timeout = check_timeout(timeout)

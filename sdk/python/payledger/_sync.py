@@ -11,16 +11,16 @@ from datetime import datetime
 from typing import Any, Mapping, Sequence
 
 from ._call import Call
+from ._checks import OMITTED, check_amount, present
 from ._errors import LedgerError, Refused
 from ._flight import REQUESTS_MAX, Flight, Route
 from ._http import Pool
-from ._json import Fields, present
+from ._json import Fields
 from ._listing import Listing, Query
-from ._settings import KEY_OMITTED, TIMEOUT_DEFAULT, Settings, required_key
+from ._settings import TIMEOUT_DEFAULT, Settings, required_key
 from ._sync_api import Api
 from ._transport import Attempt, Failure, to_failure
-from ._wrappers import (check_defaults, check_fields, check_nulls, check_result, needs_look_up,
-                        require_held, tallied, with_statuses)
+from ._wrappers import check_result, needs_look_up, require_held, tallied, with_statuses
 from .types import Event, EventListResult, EventType
 
 
@@ -49,8 +49,7 @@ class Client(Api):
         in_order: start at the first node, fail over in the given order, and measure nothing.
     """
 
-    def __init__(self, nodes: str | Sequence[str] | None = None, *,
-                 key: str | None = KEY_OMITTED,
+    def __init__(self, nodes: str | Sequence[str] | None = None, *, key: str = OMITTED,
                  ca: str | None = None, timeout: float = TIMEOUT_DEFAULT,
                  in_order: bool = False) -> None:
         super().__init__()
@@ -80,7 +79,6 @@ class Client(Api):
     def call(self, method: str, params: Mapping[str, Any] | None = None, *,
              timeout: float | None = None) -> Any:
         """Calls any method, including one that is newer than this library."""
-        check_nulls(method, params, self._route.warn)
         return self._run(Call(method, {} if params is None else params, self._limit(timeout)))
 
     def scale(self, code: str, *, timeout: float | None = None) -> int:
@@ -103,8 +101,8 @@ class Client(Api):
         Outages are retried for ever, or for `timeout` seconds if that is given. Store the cursor
         in the same transaction as its effects.
         """
-        fields = present([], {"from": from_, "cursor": cursor, "accounts": accounts,
-                              "types": types, "user": user, "limit": limit})
+        fields = present([], [], {"from": from_, "cursor": cursor, "accounts": accounts,
+                                  "types": types, "user": user, "limit": limit})
         outage = math.inf if timeout is None else timeout
         query = Query("event.list", "events", fields, outage, feed=True)
         return Listing(query, self._run, lambda: self._closed)
@@ -124,7 +122,6 @@ class Client(Api):
         return self._settings.timeout if timeout is None else timeout
 
     def _call(self, method: str, fields: Fields, timeout: float | None) -> Any:
-        check_defaults(method, fields, self._route.warn)
         return self.call(method, fields, timeout=timeout)
 
     def _finish(self, method: str, fields: Fields, timeout: float | None) -> Any:
@@ -139,14 +136,15 @@ class Client(Api):
         return Listing(query, self._run, lambda: self._closed)
 
     def _tallied(self, method: str, fields: Fields, timeout: float | None) -> Any:
-        return tallied(self.call(method, with_statuses(fields), timeout=timeout), self._route.warn)
+        result = self.call(method, with_statuses(fields), timeout=timeout)
+        return tallied(result, fields["mode"], self._route.warn)
 
     def _pay(self, name: str, fields: Fields, timeout: float | None, posts: bool) -> Any:
-        check_fields(name, fields, self._route.warn)
+        check_amount(name, fields)
         call = Call("payment.create", fields, self._limit(timeout))
         call.posts = posts
         result = self._run(call)
-        check_result(name, result, self._route.warn)
+        check_result(name, result)
         if needs_look_up(name, result):
             try:
                 hold = self.payment.get(id=result["original"], timeout=call.timeout)
@@ -208,9 +206,8 @@ class Client(Api):
     def _exchange(pool: Pool, flight: Flight, attempt: Attempt,
                   call: Call) -> Fields | Failure | None:
         """Makes one attempt. Returns None if the call's deadline passed first."""
-        deadline = min(call.deadline, time.monotonic() + attempt.seconds)
         try:
-            return pool.send(attempt, deadline, call.following)
+            return pool.send(attempt, call.deadline, call.following)
         except socket.timeout:
             return None if time.monotonic() >= call.deadline else flight.timed_out(attempt)
         except (OSError, http.client.HTTPException, Failure) as error:

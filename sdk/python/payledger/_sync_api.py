@@ -2,12 +2,12 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any, Literal, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Literal, Mapping, Sequence
 from uuid import UUID
 
 from . import types as t
-from ._deprecated import deprecated
-from ._json import OMITTED, Fields, present, takes_metadata
+from ._checks import OMITTED, explained, no_attribute, present
+from ._json import Fields
 from ._listing import Listing
 
 
@@ -26,7 +26,7 @@ class AccessMethods:
             closed: true: require an API key for every request
         """
         fields = present(
-            ["closed"],
+            ["closed"], [],
             {"closed": closed})
         result: t.AccessSetResult
         result = self._client._call("access.set", fields, timeout)
@@ -59,7 +59,7 @@ class AccountMethods:
             final: true: reject a point that the ledger has not reached
         """
         fields = present(
-            ["id"],
+            ["id"], [],
             {"id": id, "at": at, "effective_before": effective_before, "min_seq": min_seq,
              "stale": stale, "final": final})
         result: t.AccountGetResult
@@ -94,14 +94,14 @@ class AccountMethods:
             main: list only the expiring accounts of this account, expired ones too
         """
         fields = present(
-            [],
+            [], [],
             {"prefix": prefix, "at": at, "effective_before": effective_before, "limit": limit,
              "cursor": cursor, "min_seq": min_seq, "stale": stale, "final": final, "main": main})
         result: Listing[t.Account, t.AccountListResult]
         result = self._client._list("account.list", "accounts", fields, timeout)
         return result
 
-    @takes_metadata
+    @explained
     def open(
         self, *,
         id: str,
@@ -131,7 +131,7 @@ class AccountMethods:
             expires_to: with main: the account that receives what is left
         """
         fields = present(
-            ["id", "currency"],
+            ["id", "currency"], [],
             {"id": id, "currency": currency, "normal": normal, "overdraft": overdraft,
              "metadata": metadata, "tier": tier, "main": main, "pays": pays,
              "expires_at": expires_at, "expires_to": expires_to})
@@ -177,7 +177,7 @@ class AccountMethods:
             final: true: reject a point that the ledger has not reached
         """
         fields = present(
-            ["id"],
+            ["id"], [],
             {"id": id, "from": from_, "to": to, "effective_from": effective_from,
              "effective_before": effective_before, "at": at, "limit": limit, "cursor": cursor,
              "order": order, "with_metadata": with_metadata, "with_expiring": with_expiring,
@@ -212,23 +212,23 @@ class AccountMethods:
             final: true: reject a point that the ledger has not reached
         """
         fields = present(
-            ["currency"],
+            ["currency"], [],
             {"currency": currency, "prefix": prefix, "at": at, "effective_before": effective_before,
              "cursor": cursor, "min_seq": min_seq, "stale": stale, "final": final})
         result: t.AccountSumResult
         result = self._client._finish("account.sum", fields, timeout)
         return result
 
-    @takes_metadata
+    @explained
     def update(
         self, *,
         id: str,
-        state: Literal["open", "frozen", "closed"] | None = OMITTED,
-        overdraft: int | Literal["unlimited"] | None = OMITTED,
+        state: Literal["open", "frozen", "closed"] = OMITTED,
+        overdraft: int | Literal["unlimited"] = OMITTED,
         if_seq: int | None = None,
         metadata: Mapping[str, Any] | None = None,
-        tier: str | None = OMITTED,
-        expires_at: str | datetime | None = OMITTED,
+        tier: str = OMITTED,
+        expires_at: str | datetime = OMITTED,
         timeout: float | None = None,
     ) -> t.AccountUpdateResult:
         """Changes an account's state, overdraft, metadata, tier or expiry; safe to retry.
@@ -243,7 +243,7 @@ class AccountMethods:
             expires_at: moves the expiry of an account that has not expired yet
         """
         fields = present(
-            ["id"],
+            ["id"], ["state", "overdraft", "tier", "expires_at"],
             {"id": id, "state": state, "overdraft": overdraft, "if_seq": if_seq,
              "metadata": metadata, "tier": tier, "expires_at": expires_at})
         result: t.AccountUpdateResult
@@ -266,7 +266,7 @@ class ClusterMethods:
             nodes: node numbers
         """
         fields = present(
-            ["nodes"],
+            ["nodes"], [],
             {"nodes": nodes})
         result: t.ClusterAddResult
         result = self._client._call("cluster.add", fields, timeout)
@@ -279,7 +279,7 @@ class ClusterMethods:
         """Returns the busiest clients of the responding node.
         """
         fields = present(
-            [],
+            [], [],
             {})
         result: t.ClusterClientsResult
         result = self._client._call("cluster.clients", fields, timeout)
@@ -298,7 +298,7 @@ class ClusterMethods:
             advance_to: payledgerd dev only: move the ledger's clock forward to this time
         """
         fields = present(
-            [],
+            [], [],
             {"set": set, "advance_to": advance_to})
         result: t.ClusterClockResult
         result = self._client._call("cluster.clock", fields, timeout)
@@ -315,7 +315,7 @@ class ClusterMethods:
             node: number of the node
         """
         fields = present(
-            ["node"],
+            ["node"], [],
             {"node": node})
         result: t.ClusterLeadResult
         result = self._client._call("cluster.lead", fields, timeout)
@@ -332,7 +332,7 @@ class ClusterMethods:
             nodes: node numbers
         """
         fields = present(
-            ["nodes"],
+            ["nodes"], [],
             {"nodes": nodes})
         result: t.ClusterRemoveResult
         result = self._client._call("cluster.remove", fields, timeout)
@@ -345,7 +345,7 @@ class ClusterMethods:
         """Returns cluster health as seen by the responding node.
         """
         fields = present(
-            [],
+            [], [],
             {})
         result: t.ClusterStatusResult
         result = self._client._call("cluster.status", fields, timeout)
@@ -362,7 +362,7 @@ class ClusterMethods:
             to: the target feature level; default: the highest that a node supports
         """
         fields = present(
-            [],
+            [], [],
             {"to": to})
         result: t.ClusterUpgradeResult
         result = self._client._call("cluster.upgrade", fields, timeout)
@@ -386,7 +386,7 @@ class CurrencyMethods:
             scale: decimals of its minor unit
         """
         fields = present(
-            ["code", "scale"],
+            ["code", "scale"], [],
             {"code": code, "scale": scale})
         result: t.CurrencyCreateResult
         result = self._client._call("currency.create", fields, timeout)
@@ -409,7 +409,7 @@ class CurrencyMethods:
             stale: read this node's local state, which may be stale
         """
         fields = present(
-            [],
+            [], [],
             {"limit": limit, "cursor": cursor, "min_seq": min_seq, "stale": stale})
         result: Listing[t.Currency, t.CurrencyListResult]
         result = self._client._list("currency.list", "currencies", fields, timeout)
@@ -455,7 +455,7 @@ class EventMethods:
             final: true: reject a point that the ledger has not reached
         """
         fields = present(
-            [],
+            [], [],
             {"accounts": accounts, "types": types, "user": user, "from": from_, "to": to,
              "order": order, "wait": wait, "limit": limit, "cursor": cursor,
              "without_accounts": without_accounts, "min_seq": min_seq, "stale": stale,
@@ -473,7 +473,7 @@ class KeyMethods:
         self, *,
         user: str,
         fingerprint: str,
-        until: str | datetime | None = OMITTED,
+        until: str | datetime = OMITTED,
         timeout: float | None = None,
     ) -> t.KeyCreateResult:
         """Adds an API key to a user; safe to retry.
@@ -484,7 +484,7 @@ class KeyMethods:
             until: when the API key expires
         """
         fields = present(
-            ["user", "fingerprint"],
+            ["user", "fingerprint"], ["until"],
             {"user": user, "fingerprint": fingerprint, "until": until})
         result: t.KeyCreateResult
         result = self._client._call("key.create", fields, timeout)
@@ -503,7 +503,7 @@ class KeyMethods:
             number: number of the API key
         """
         fields = present(
-            ["user", "number"],
+            ["user", "number"], [],
             {"user": user, "number": number})
         result: t.KeyEndResult
         result = self._client._call("key.end", fields, timeout)
@@ -531,7 +531,7 @@ class LedgerMethods:
             final: true: reject a point that the ledger has not reached
         """
         fields = present(
-            [],
+            [], [],
             {"at": at, "min_seq": min_seq, "stale": stale, "final": final})
         result: t.LedgerDigestResult
         result = self._client._call("ledger.digest", fields, timeout)
@@ -550,7 +550,7 @@ class LedgerMethods:
             stale: read this node's local state, which may be stale
         """
         fields = present(
-            [],
+            [], [],
             {"min_seq": min_seq, "stale": stale})
         result: t.LedgerInfoResult
         result = self._client._call("ledger.info", fields, timeout)
@@ -576,7 +576,7 @@ class LedgerMethods:
             before: also return the debits posted before this quarter of an hour
         """
         fields = present(
-            [],
+            [], [],
             {"limit": limit, "cursor": cursor, "min_seq": min_seq, "stale": stale,
              "before": before})
         result: Listing[t.Total, t.LedgerTotalsResult]
@@ -588,6 +588,7 @@ class MandateMethods:
     def __init__(self, client: Api) -> None:
         self._client = client
 
+    @explained
     def create(
         self, *,
         id: str,
@@ -595,9 +596,9 @@ class MandateMethods:
         debit: str,
         credit: str | None = None,
         currency: str | None = None,
-        max: int | None = None,
+        max: int | Literal["unlimited"],
         per: Literal["payment", "day", "month", "total"] | None = None,
-        until: str | datetime | None = OMITTED,
+        until: str | datetime = OMITTED,
         restores: bool | None = None,
         restores_unapproved: bool | None = None,
         timeout: float | None = None,
@@ -610,15 +611,15 @@ class MandateMethods:
             debit: accounts to pay from: an id, or a pattern such as customer:*
             credit: accounts to pay to; default: all credit-normal accounts
             currency: allow only this currency
-            max: spending limit; requires currency; default: no limit
-            per: the period that max applies to; days and months are in UTC; default payment
+            max: spending limit, with currency and per; or unlimited
+            per: required with max: the period that it applies to; days and months are in UTC
             until: when the mandate expires
             restores: what a hold releases returns to the period that counted it
             restores_unapproved: a pending payment that ends unpaid returns to the period that
                 counted it
         """
         fields = present(
-            ["id", "holder", "debit"],
+            ["id", "holder", "debit", "max"], ["max", "until"],
             {"id": id, "holder": holder, "debit": debit, "credit": credit, "currency": currency,
              "max": max, "per": per, "until": until, "restores": restores,
              "restores_unapproved": restores_unapproved})
@@ -637,7 +638,7 @@ class MandateMethods:
             id: the id that it was created with
         """
         fields = present(
-            ["id"],
+            ["id"], [],
             {"id": id})
         result: t.MandateEndResult
         result = self._client._call("mandate.end", fields, timeout)
@@ -662,7 +663,7 @@ class MandateMethods:
             stale: read this node's local state, which may be stale
         """
         fields = present(
-            [],
+            [], [],
             {"holder": holder, "limit": limit, "cursor": cursor, "min_seq": min_seq,
              "stale": stale})
         result: Listing[t.Mandate, t.MandateListResult]
@@ -672,8 +673,8 @@ class MandateMethods:
     def update(
         self, *,
         id: str,
-        max: int | None = OMITTED,
-        until: str | datetime | None = OMITTED,
+        max: int = OMITTED,
+        until: str | datetime = OMITTED,
         if_seq: int | None = None,
         timeout: float | None = None,
     ) -> t.MandateUpdateResult:
@@ -686,7 +687,7 @@ class MandateMethods:
             if_seq: update only if the mandate has not changed since this seq
         """
         fields = present(
-            ["id"],
+            ["id"], ["max", "until"],
             {"id": id, "max": max, "until": until, "if_seq": if_seq})
         result: t.MandateUpdateResult
         result = self._client._call("mandate.update", fields, timeout)
@@ -710,7 +711,7 @@ class MetadataMethods:
             record_time: time of that event
         """
         fields = present(
-            ["record", "record_time"],
+            ["record", "record_time"], [],
             {"record": record, "record_time": record_time})
         result: t.MetadataEraseResult
         result = self._client._call("metadata.erase", fields, timeout)
@@ -732,7 +733,7 @@ class PaymentMethods:
             id: id of the pending payment
         """
         fields = present(
-            ["id"],
+            ["id"], [],
             {"id": id})
         result: t.PaymentApproveResult
         result = self._client._call("payment.approve", fields, timeout)
@@ -753,39 +754,39 @@ class PaymentMethods:
             results: all (default), or refused: posted payments are only counted
         """
         fields = present(
-            ["mode", "items"],
+            ["mode", "items"], [],
             {"mode": mode, "items": items, "results": results})
         result: t.PaymentBatchResult
         result = self._client._tallied("payment.batch", fields, timeout)
         return result
 
-    @takes_metadata
+    @explained
     def create(
         self, *,
         id: str | UUID,
         debit: str | None = None,
         credit: str | None = None,
-        amount: int | None = None,
+        amount: int | None = OMITTED,
         currency: str | None = None,
         legs: Sequence[t.Leg] | None = None,
-        valid_until: str | datetime | None = OMITTED,
+        valid_until: str | datetime = OMITTED,
         effective_at: str | datetime | None = None,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         refund: str | UUID | None = None,
-        amounts: Sequence[int] | None = None,
-        hold_seconds: int | None = OMITTED,
+        amounts: Sequence[int] | None = OMITTED,
+        hold_seconds: int = OMITTED,
         capture: str | UUID | None = None,
         release: str | UUID | None = None,
         force: bool | None = None,
-        up_to: bool | None = OMITTED,
+        up_to: bool = OMITTED,
         total: int | None = OMITTED,
-        conditions: Sequence[t.Condition] | None = OMITTED,
+        conditions: Sequence[t.Condition] = OMITTED,
         keep: bool | None = None,
         raise_: str | UUID | None = None,
         all_captures: bool | None = None,
         lower: str | UUID | None = None,
-        use_expiring: bool | None = OMITTED,
+        use_expiring: bool = OMITTED,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
         """Posts a payment: all its legs or none.
@@ -819,6 +820,8 @@ class PaymentMethods:
         """
         fields = present(
             ["id"],
+            ["amount", "valid_until", "amounts", "hold_seconds", "up_to", "total", "conditions",
+             "use_expiring"],
             {"id": id, "debit": debit, "credit": credit, "amount": amount, "currency": currency,
              "legs": legs, "valid_until": valid_until, "effective_at": effective_at,
              "reference": reference, "metadata": metadata, "refund": refund, "amounts": amounts,
@@ -847,7 +850,7 @@ class PaymentMethods:
             stale: read this node's local state, which may be stale
         """
         fields = present(
-            [],
+            [], [],
             {"id": id, "reference": reference, "min_seq": min_seq, "stale": stale})
         result: t.PaymentGetResult
         result = self._client._call("payment.get", fields, timeout)
@@ -891,7 +894,7 @@ class PaymentMethods:
             final: true: reject a point that the ledger has not reached
         """
         fields = present(
-            [],
+            [], [],
             {"account": account, "original": original, "status": status, "prefix": prefix,
              "reference_prefix": reference_prefix, "from": from_, "to": to, "order": order,
              "party": party, "limit": limit, "cursor": cursor, "min_seq": min_seq, "stale": stale,
@@ -911,7 +914,7 @@ class PaymentMethods:
             id: id of the pending payment
         """
         fields = present(
-            ["id"],
+            ["id"], [],
             {"id": id})
         result: t.PaymentRejectResult
         result = self._client._call("payment.reject", fields, timeout)
@@ -934,7 +937,7 @@ class PaymentMethods:
             stale: read this node's local state, which may be stale
         """
         fields = present(
-            ["mode", "items"],
+            ["mode", "items"], [],
             {"mode": mode, "items": items, "min_seq": min_seq, "stale": stale})
         result: t.PaymentSimulateResult
         result = self._client._call("payment.simulate", fields, timeout)
@@ -958,7 +961,7 @@ class PeriodMethods:
             stale: read this node's local state, which may be stale
         """
         fields = present(
-            [],
+            [], [],
             {"min_seq": min_seq, "stale": stale})
         result: t.PeriodGetResult
         result = self._client._call("period.get", fields, timeout)
@@ -966,12 +969,12 @@ class PeriodMethods:
 
     def set(
         self, *,
-        closed_before: str | datetime | None = OMITTED,
-        window_seconds: int | None = OMITTED,
+        closed_before: str | datetime = OMITTED,
+        window_seconds: int = OMITTED,
         if_seq: int | None = None,
         zone: str | None = None,
-        future_seconds: int | None = OMITTED,
-        date_expiries: bool | None = OMITTED,
+        future_seconds: int = OMITTED,
+        date_expiries: bool = OMITTED,
         timeout: float | None = None,
     ) -> t.PeriodSetResult:
         """Closes or reopens a period, or limits dates; safe to retry.
@@ -986,7 +989,7 @@ class PeriodMethods:
             date_expiries: true: unused credit expires with effect 1 ns before its expires_at
         """
         fields = present(
-            [],
+            [], ["closed_before", "window_seconds", "future_seconds", "date_expiries"],
             {"closed_before": closed_before, "window_seconds": window_seconds, "if_seq": if_seq,
              "zone": zone, "future_seconds": future_seconds, "date_expiries": date_expiries})
         result: t.PeriodSetResult
@@ -1005,7 +1008,7 @@ class RpcMethods:
         """Returns this OpenRPC document.
         """
         fields = present(
-            [],
+            [], [],
             {})
         result: t.RpcDiscoverResult
         result = self._client._call("rpc.discover", fields, timeout)
@@ -1016,14 +1019,15 @@ class RuleMethods:
     def __init__(self, client: Api) -> None:
         self._client = client
 
+    @explained
     def create(
         self, *,
         id: str,
         debit: str,
         currency: str,
         max: int,
+        per: Literal["payment", "day", "month", "total"],
         credit: str | None = None,
-        per: Literal["payment", "day", "month", "total"] | None = None,
         approvers: Sequence[str] | None = None,
         need: int | None = None,
         within_seconds: int | None = None,
@@ -1042,10 +1046,10 @@ class RuleMethods:
             debit: accounts to limit, each counted separately
             currency: limit only payments in this currency
             max: the spending limit
+            per: the period that max applies to; days and months are in UTC
             credit: limit only payments to these accounts; default: all
-            per: the period that max applies to; days and months are in UTC; default payment
             approvers: users who can approve payments above max, which are otherwise refused
-            need: number of approvals required; default 1
+            need: number of approvals; required with several approvers
             within_seconds: seconds allowed for approval; default 86400
             restores: what a hold releases returns to the period that counted it
             exempt_forced: neither count nor refuse forced refunds
@@ -1056,12 +1060,12 @@ class RuleMethods:
             counts_all_tiers: with tier: count payments in every tier, and refuse only in this one
         """
         fields = present(
-            ["id", "debit", "currency", "max"],
-            {"id": id, "debit": debit, "currency": currency, "max": max, "credit": credit,
-             "per": per, "approvers": approvers, "need": need, "within_seconds": within_seconds,
-             "restores": restores, "exempt_forced": exempt_forced, "tier": tier,
-             "restores_unapproved": restores_unapproved, "counts_forced": counts_forced,
-             "counts_all_tiers": counts_all_tiers})
+            ["id", "debit", "currency", "max", "per"], [],
+            {"id": id, "debit": debit, "currency": currency, "max": max, "per": per,
+             "credit": credit, "approvers": approvers, "need": need,
+             "within_seconds": within_seconds, "restores": restores, "exempt_forced": exempt_forced,
+             "tier": tier, "restores_unapproved": restores_unapproved,
+             "counts_forced": counts_forced, "counts_all_tiers": counts_all_tiers})
         result: t.RuleCreateResult
         result = self._client._call("rule.create", fields, timeout)
         return result
@@ -1077,7 +1081,7 @@ class RuleMethods:
             id: the id that it was created with
         """
         fields = present(
-            ["id"],
+            ["id"], [],
             {"id": id})
         result: t.RuleEndResult
         result = self._client._call("rule.end", fields, timeout)
@@ -1102,7 +1106,7 @@ class RuleMethods:
             account: list only the rules that limit this account, with available and resets_at
         """
         fields = present(
-            [],
+            [], [],
             {"limit": limit, "cursor": cursor, "min_seq": min_seq, "stale": stale,
              "account": account})
         result: Listing[t.Rule, t.RuleListResult]
@@ -1112,8 +1116,8 @@ class RuleMethods:
     def update(
         self, *,
         id: str,
-        max: int | None = OMITTED,
-        counts_forced: bool | None = OMITTED,
+        max: int = OMITTED,
+        counts_forced: bool = OMITTED,
         if_seq: int | None = None,
         timeout: float | None = None,
     ) -> t.RuleUpdateResult:
@@ -1126,7 +1130,7 @@ class RuleMethods:
             if_seq: update only if the rule has not changed since this seq
         """
         fields = present(
-            ["id"],
+            ["id"], ["max", "counts_forced"],
             {"id": id, "max": max, "counts_forced": counts_forced, "if_seq": if_seq})
         result: t.RuleUpdateResult
         result = self._client._call("rule.update", fields, timeout)
@@ -1137,13 +1141,14 @@ class UserMethods:
     def __init__(self, client: Api) -> None:
         self._client = client
 
+    @explained
     def create(
         self, *,
         id: str,
-        role: Literal["read", "pay", "operate", "admin"] | None = None,
-        accounts: Sequence[str] | None = OMITTED,
+        role: Literal["read", "pay", "operate", "admin"],
+        accounts: Sequence[str] = OMITTED,
         fingerprint: str | None = None,
-        rate: int | None = OMITTED,
+        rate: int = OMITTED,
         may: Sequence[Literal[
             "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire",
             "rate"]] | None = None,
@@ -1153,7 +1158,7 @@ class UserMethods:
 
         Args:
             id: id of the new user
-            role: read, pay, operate or admin; default pay
+            role: read, pay, operate or admin
             accounts: accounts that the user can pay from: ids, "customer:*", "*"; default ID and
                 ID:*
             fingerprint: SHA-256 of the user's first API key
@@ -1161,7 +1166,7 @@ class UserMethods:
             may: further permissions; all but period need the role pay
         """
         fields = present(
-            ["id"],
+            ["id", "role"], ["accounts", "rate"],
             {"id": id, "role": role, "accounts": accounts, "fingerprint": fingerprint, "rate": rate,
              "may": may})
         result: t.UserCreateResult
@@ -1185,7 +1190,7 @@ class UserMethods:
             stale: read this node's local state, which may be stale
         """
         fields = present(
-            [],
+            [], [],
             {"limit": limit, "cursor": cursor, "min_seq": min_seq, "stale": stale})
         result: Listing[t.User, t.UserListResult]
         result = self._client._list("user.list", "users", fields, timeout)
@@ -1194,14 +1199,14 @@ class UserMethods:
     def update(
         self, *,
         id: str,
-        role: Literal["read", "pay", "operate", "admin"] | None = OMITTED,
-        accounts: Sequence[str] | None = OMITTED,
-        frozen: bool | None = OMITTED,
+        role: Literal["read", "pay", "operate", "admin"] = OMITTED,
+        accounts: Sequence[str] = OMITTED,
+        frozen: bool = OMITTED,
         if_seq: int | None = None,
-        rate: int | None = OMITTED,
+        rate: int = OMITTED,
         may: Sequence[Literal[
             "close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire",
-            "rate"]] | None = OMITTED,
+            "rate"]] = OMITTED,
         timeout: float | None = None,
     ) -> t.UserUpdateResult:
         """Changes a user's permissions or frozen state; safe to retry.
@@ -1216,7 +1221,7 @@ class UserMethods:
             may: replaces the further permissions; empty: none
         """
         fields = present(
-            ["id"],
+            ["id"], ["role", "accounts", "frozen", "rate", "may"],
             {"id": id, "role": role, "accounts": accounts, "frozen": frozen, "if_seq": if_seq,
              "rate": rate, "may": may})
         result: t.UserUpdateResult
@@ -1241,6 +1246,9 @@ class Api:
         self.rule = RuleMethods(self)
         self.user = UserMethods(self)
 
+    if not TYPE_CHECKING:  # a type checker would then accept every name
+        __getattr__ = no_attribute
+
     def _call(self, method: str, fields: Fields, timeout: float | None) -> Any:
         raise NotImplementedError
 
@@ -1256,23 +1264,23 @@ class Api:
     def _pay(self, name: str, fields: Fields, timeout: float | None, posts: bool) -> Any:
         raise NotImplementedError
 
-    @takes_metadata
+    @explained
     def pay(
         self, *,
         id: str | UUID,
         debit: str | None = None,
         credit: str | None = None,
-        amount: int | None = None,
+        amount: int | None = OMITTED,
         currency: str | None = None,
         legs: Sequence[t.Leg] | None = None,
-        up_to: bool | None = OMITTED,
+        up_to: bool = OMITTED,
         total: int | None = OMITTED,
-        conditions: Sequence[t.Condition] | None = OMITTED,
+        conditions: Sequence[t.Condition] = OMITTED,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
-        use_expiring: bool | None = OMITTED,
+        valid_until: str | datetime = OMITTED,
+        use_expiring: bool = OMITTED,
         force: bool | None = None,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
@@ -1297,7 +1305,7 @@ class Api:
                 in may
         """
         fields = present(
-            ["id"],
+            ["id"], ["amount", "up_to", "total", "conditions", "valid_until", "use_expiring"],
             {"id": id, "debit": debit, "credit": credit, "amount": amount, "currency": currency,
              "legs": legs, "up_to": up_to, "total": total, "conditions": conditions,
              "reference": reference, "metadata": metadata, "effective_at": effective_at,
@@ -1306,201 +1314,24 @@ class Api:
         result = self._pay("pay", fields, timeout, True)
         return result
 
-    @deprecated(
-        "Without an amount, it refunds everything. Use refund_amount or refund_all.")
-    @takes_metadata
-    def refund(
-        self, *,
-        id: str | UUID,
-        refund: str | UUID,
-        amount: int | None = None,
-        amounts: Sequence[int] | None = None,
-        force: bool | None = None,
-        reference: str | None = None,
-        metadata: Mapping[str, Any] | None = None,
-        effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
-        all_captures: bool | None = None,
-        timeout: float | None = None,
-    ) -> t.PaymentCreateResult:
-        """Refunds a payment, in full by default. It returns only once the refund is posted.
-
-        Deprecated: Without an amount, it refunds everything. Use refund_amount or refund_all.
-
-        Args:
-            id: id of the payment and its idempotency key
-            refund: id of a posted payment to refund; default amount: all that is not yet refunded
-            amount: short form: minor units
-            amounts: with an original: an amount for each of its legs, "0" allowed
-            force: ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay
-                in may
-            reference: your own identifier, unique among payments
-            metadata: any JSON object, stored as given
-            effective_at: the time at which reports by effective time count it
-            valid_until: the payment is refused if ledger time is past this time
-            all_captures: with refund: it names a hold, and refunds from all its captures
-        """
-        fields = present(
-            ["id", "refund"],
-            {"id": id, "refund": refund, "amount": amount, "amounts": amounts, "force": force,
-             "reference": reference, "metadata": metadata, "effective_at": effective_at,
-             "valid_until": valid_until, "all_captures": all_captures})
-        result: t.PaymentCreateResult
-        result = self._pay("refund", fields, timeout, True)
-        return result
-
-    @deprecated(
-        "A retry succeeds even if the hold has ended. Use reserve.")
-    @takes_metadata
-    def hold(
-        self, *,
-        id: str | UUID,
-        hold_seconds: int,
-        debit: str | None = None,
-        credit: str | None = None,
-        amount: int | None = None,
-        currency: str | None = None,
-        legs: Sequence[t.Leg] | None = None,
-        up_to: bool | None = OMITTED,
-        total: int | None = OMITTED,
-        conditions: Sequence[t.Condition] | None = OMITTED,
-        reference: str | None = None,
-        metadata: Mapping[str, Any] | None = None,
-        effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
-        use_expiring: bool | None = OMITTED,
-        timeout: float | None = None,
-    ) -> t.PaymentCreateResult:
-        """Reserves money. A replay reports the hold's current status.
-
-        Deprecated: A retry succeeds even if the hold has ended. Use reserve.
-
-        Args:
-            id: id of the payment and its idempotency key
-            hold_seconds: create a hold that expires after this many seconds
-            debit: short form: account to debit
-            credit: short form: account to credit
-            amount: short form: minor units
-            currency: short form: must be the currency of both accounts
-            legs: 1 to 64 legs instead of the short form
-            up_to: short form: amount is a ceiling; take what the source has
-            total: with up_to legs: the exact sum of all legs
-            conditions: 1 to 8 tests of accounts that must all pass
-            reference: your own identifier, unique among payments
-            metadata: any JSON object, stored as given
-            effective_at: the time at which reports by effective time count it
-            valid_until: the payment is refused if ledger time is past this time
-            use_expiring: short form: spend the expiring credit of debit first
-        """
-        fields = present(
-            ["id", "hold_seconds"],
-            {"id": id, "hold_seconds": hold_seconds, "debit": debit, "credit": credit,
-             "amount": amount, "currency": currency, "legs": legs, "up_to": up_to, "total": total,
-             "conditions": conditions, "reference": reference, "metadata": metadata,
-             "effective_at": effective_at, "valid_until": valid_until,
-             "use_expiring": use_expiring})
-        result: t.PaymentCreateResult
-        result = self._pay("hold", fields, timeout, False)
-        return result
-
-    @deprecated(
-        "Without an amount, it captures everything. Use capture_amount or capture_all.")
-    @takes_metadata
-    def capture(
-        self, *,
-        id: str | UUID,
-        capture: str | UUID,
-        amount: int | None = None,
-        amounts: Sequence[int] | None = None,
-        keep: bool | None = None,
-        reference: str | None = None,
-        metadata: Mapping[str, Any] | None = None,
-        effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
-        timeout: float | None = None,
-    ) -> t.PaymentCreateResult:
-        """Posts a hold, in full by default, and releases the rest unless keep is set.
-
-        Deprecated: Without an amount, it captures everything. Use capture_amount or capture_all.
-
-        Args:
-            id: id of the payment and its idempotency key
-            capture: id of a hold to capture; the remainder is released
-            amount: short form: minor units
-            amounts: with an original: an amount for each of its legs, "0" allowed
-            keep: with capture and an amount: the rest stays held
-            reference: your own identifier, unique among payments
-            metadata: any JSON object, stored as given
-            effective_at: the time at which reports by effective time count it
-            valid_until: the payment is refused if ledger time is past this time
-        """
-        fields = present(
-            ["id", "capture"],
-            {"id": id, "capture": capture, "amount": amount, "amounts": amounts, "keep": keep,
-             "reference": reference, "metadata": metadata, "effective_at": effective_at,
-             "valid_until": valid_until})
-        result: t.PaymentCreateResult
-        result = self._pay("capture", fields, timeout, True)
-        return result
-
-    @deprecated(
-        "A retry succeeds even if the hold has ended. Use reserve_more.")
-    @takes_metadata
-    def raise_(
-        self, *,
-        id: str | UUID,
-        raise_: str | UUID,
-        amount: int | None = None,
-        amounts: Sequence[int] | None = None,
-        hold_seconds: int | None = OMITTED,
-        reference: str | None = None,
-        metadata: Mapping[str, Any] | None = None,
-        effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
-        timeout: float | None = None,
-    ) -> t.PaymentCreateResult:
-        """Adds to a hold, extends it, or both.
-
-        Deprecated: A retry succeeds even if the hold has ended. Use reserve_more.
-
-        Args:
-            id: id of the payment and its idempotency key
-            raise_: id of a hold: adds amounts to it, or extends it by hold_seconds
-            amount: short form: minor units
-            amounts: with an original: an amount for each of its legs, "0" allowed
-            hold_seconds: create a hold that expires after this many seconds
-            reference: your own identifier, unique among payments
-            metadata: any JSON object, stored as given
-            effective_at: the time at which reports by effective time count it
-            valid_until: the payment is refused if ledger time is past this time
-        """
-        fields = present(
-            ["id", "raise"],
-            {"id": id, "raise": raise_, "amount": amount, "amounts": amounts,
-             "hold_seconds": hold_seconds, "reference": reference, "metadata": metadata,
-             "effective_at": effective_at, "valid_until": valid_until})
-        result: t.PaymentCreateResult
-        result = self._pay("raise", fields, timeout, False)
-        return result
-
-    @takes_metadata
+    @explained
     def reserve(
         self, *,
         id: str | UUID,
         hold_seconds: int,
         debit: str | None = None,
         credit: str | None = None,
-        amount: int | None = None,
+        amount: int | None = OMITTED,
         currency: str | None = None,
         legs: Sequence[t.Leg] | None = None,
-        up_to: bool | None = OMITTED,
+        up_to: bool = OMITTED,
         total: int | None = OMITTED,
-        conditions: Sequence[t.Condition] | None = OMITTED,
+        conditions: Sequence[t.Condition] = OMITTED,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
-        use_expiring: bool | None = OMITTED,
+        valid_until: str | datetime = OMITTED,
+        use_expiring: bool = OMITTED,
         force: bool | None = None,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
@@ -1527,6 +1358,8 @@ class Api:
         """
         fields = present(
             ["id", "hold_seconds"],
+            ["hold_seconds", "amount", "up_to", "total", "conditions", "valid_until",
+             "use_expiring"],
             {"id": id, "hold_seconds": hold_seconds, "debit": debit, "credit": credit,
              "amount": amount, "currency": currency, "legs": legs, "up_to": up_to, "total": total,
              "conditions": conditions, "reference": reference, "metadata": metadata,
@@ -1536,18 +1369,18 @@ class Api:
         result = self._pay("reserve", fields, timeout, False)
         return result
 
-    @takes_metadata
+    @explained
     def reserve_more(
         self, *,
         id: str | UUID,
         raise_: str | UUID,
-        amount: int | None = None,
-        amounts: Sequence[int] | None = None,
-        hold_seconds: int | None = OMITTED,
+        amount: int | None = OMITTED,
+        amounts: Sequence[int] | None = OMITTED,
+        hold_seconds: int = OMITTED,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
+        valid_until: str | datetime = OMITTED,
         force: bool | None = None,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
@@ -1567,7 +1400,7 @@ class Api:
                 in may
         """
         fields = present(
-            ["id", "raise"],
+            ["id", "raise"], ["amount", "amounts", "hold_seconds", "valid_until"],
             {"id": id, "raise": raise_, "amount": amount, "amounts": amounts,
              "hold_seconds": hold_seconds, "reference": reference, "metadata": metadata,
              "effective_at": effective_at, "valid_until": valid_until, "force": force})
@@ -1575,17 +1408,17 @@ class Api:
         result = self._pay("reserve_more", fields, timeout, False)
         return result
 
-    @takes_metadata
+    @explained
     def lower(
         self, *,
         id: str | UUID,
         lower: str | UUID,
-        amount: int | None = None,
-        amounts: Sequence[int] | None = None,
+        amount: int | None = OMITTED,
+        amounts: Sequence[int] | None = OMITTED,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
+        valid_until: str | datetime = OMITTED,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
         """Frees part of a hold, which keeps its id and expiry. It needs amount or amounts.
@@ -1601,25 +1434,25 @@ class Api:
             valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
-            ["id", "lower"],
+            ["id", "lower"], ["amount", "amounts", "valid_until"],
             {"id": id, "lower": lower, "amount": amount, "amounts": amounts, "reference": reference,
              "metadata": metadata, "effective_at": effective_at, "valid_until": valid_until})
         result: t.PaymentCreateResult
         result = self._pay("lower", fields, timeout, False)
         return result
 
-    @takes_metadata
+    @explained
     def capture_amount(
         self, *,
         id: str | UUID,
         capture: str | UUID,
-        amount: int | None = None,
-        amounts: Sequence[int] | None = None,
+        amount: int | None = OMITTED,
+        amounts: Sequence[int] | None = OMITTED,
         keep: bool | None = None,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
+        valid_until: str | datetime = OMITTED,
         force: bool | None = None,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
@@ -1640,7 +1473,7 @@ class Api:
                 in may
         """
         fields = present(
-            ["id", "capture"],
+            ["id", "capture"], ["amount", "amounts", "valid_until"],
             {"id": id, "capture": capture, "amount": amount, "amounts": amounts, "keep": keep,
              "reference": reference, "metadata": metadata, "effective_at": effective_at,
              "valid_until": valid_until, "force": force})
@@ -1648,7 +1481,7 @@ class Api:
         result = self._pay("capture_amount", fields, timeout, True)
         return result
 
-    @takes_metadata
+    @explained
     def capture_all(
         self, *,
         id: str | UUID,
@@ -1656,7 +1489,7 @@ class Api:
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
+        valid_until: str | datetime = OMITTED,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
         """Posts all that is left of a hold.
@@ -1670,25 +1503,25 @@ class Api:
             valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
-            ["id", "capture"],
+            ["id", "capture"], ["valid_until"],
             {"id": id, "capture": capture, "reference": reference, "metadata": metadata,
              "effective_at": effective_at, "valid_until": valid_until})
         result: t.PaymentCreateResult
         result = self._pay("capture_all", fields, timeout, True)
         return result
 
-    @takes_metadata
+    @explained
     def refund_amount(
         self, *,
         id: str | UUID,
         refund: str | UUID,
-        amount: int | None = None,
-        amounts: Sequence[int] | None = None,
+        amount: int | None = OMITTED,
+        amounts: Sequence[int] | None = OMITTED,
         force: bool | None = None,
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
+        valid_until: str | datetime = OMITTED,
         all_captures: bool | None = None,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
@@ -1708,7 +1541,7 @@ class Api:
             all_captures: with refund: it names a hold, and refunds from all its captures
         """
         fields = present(
-            ["id", "refund"],
+            ["id", "refund"], ["amount", "amounts", "valid_until"],
             {"id": id, "refund": refund, "amount": amount, "amounts": amounts, "force": force,
              "reference": reference, "metadata": metadata, "effective_at": effective_at,
              "valid_until": valid_until, "all_captures": all_captures})
@@ -1716,7 +1549,7 @@ class Api:
         result = self._pay("refund_amount", fields, timeout, True)
         return result
 
-    @takes_metadata
+    @explained
     def refund_all(
         self, *,
         id: str | UUID,
@@ -1725,7 +1558,7 @@ class Api:
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
+        valid_until: str | datetime = OMITTED,
         all_captures: bool | None = None,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
@@ -1743,7 +1576,7 @@ class Api:
             all_captures: with refund: it names a hold, and refunds from all its captures
         """
         fields = present(
-            ["id", "refund"],
+            ["id", "refund"], ["valid_until"],
             {"id": id, "refund": refund, "force": force, "reference": reference,
              "metadata": metadata, "effective_at": effective_at, "valid_until": valid_until,
              "all_captures": all_captures})
@@ -1751,7 +1584,7 @@ class Api:
         result = self._pay("refund_all", fields, timeout, True)
         return result
 
-    @takes_metadata
+    @explained
     def release(
         self, *,
         id: str | UUID,
@@ -1759,7 +1592,7 @@ class Api:
         reference: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         effective_at: str | datetime | None = None,
-        valid_until: str | datetime | None = OMITTED,
+        valid_until: str | datetime = OMITTED,
         timeout: float | None = None,
     ) -> t.PaymentCreateResult:
         """Releases a hold.
@@ -1773,7 +1606,7 @@ class Api:
             valid_until: the payment is refused if ledger time is past this time
         """
         fields = present(
-            ["id", "release"],
+            ["id", "release"], ["valid_until"],
             {"id": id, "release": release, "reference": reference, "metadata": metadata,
              "effective_at": effective_at, "valid_until": valid_until})
         result: t.PaymentCreateResult

@@ -36,6 +36,7 @@ class Attempt:
     poll: bool
     seconds: float
     floor: int = 0  # the seq that this read must include after a move
+    patience: float = 0  # the further seconds for a request that is sent and cannot be repeated
     sent: bool = False  # the request may have reached a node
     abandoned: bool = False
     timed_out: bool = False

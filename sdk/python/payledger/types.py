@@ -1063,7 +1063,7 @@ class _UserCreatedEvent(TypedDict):
 
 
 class UserCreatedEvent(_UserCreatedEvent, total=False):
-    #: read, pay, operate or admin; default pay
+    #: read, pay, operate or admin
     role: Literal["read", "pay", "operate", "admin"]
     #: accounts that the user can pay from: ids, "customer:*", "*"; default ID and ID:*
     accounts: List[str]
@@ -1186,7 +1186,7 @@ class _MandateCreatedEvent(TypedDict):
     holder: str
     #: accounts to pay from: an id, or a pattern such as customer:*
     debit: str
-    #: the period that max applies to; days and months are in UTC; default payment
+    #: required with max: the period that it applies to; days and months are in UTC
     per: Literal["payment", "day", "month", "total"]
     #: sequence number
     seq: int
@@ -1246,7 +1246,7 @@ class _RuleCreatedEvent(TypedDict):
     currency: str
     #: the spending limit
     max: int
-    #: the period that max applies to; days and months are in UTC; default payment
+    #: the period that max applies to; days and months are in UTC
     per: Literal["payment", "day", "month", "total"]
     #: sequence number
     seq: int
@@ -1261,7 +1261,7 @@ class RuleCreatedEvent(_RuleCreatedEvent, total=False):
     credit: str
     #: users who can approve payments above max, which are otherwise refused
     approvers: List[str]
-    #: number of approvals required; default 1
+    #: number of approvals; required with several approvers
     need: int
     #: seconds allowed for approval; default 86400
     within_seconds: int

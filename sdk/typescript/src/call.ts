@@ -1,7 +1,8 @@
 // One call of the application: its deadline, its doubt, and how it ends.
+import { checked } from './checks.js'
 import { OutcomeUnknown, Refused, Unavailable } from './errors.js'
 import type { Code, LedgerError } from './errors.js'
-import { READS } from './generated/tables.js'
+import { READS, UPDATES } from './generated/tables.js'
 import { UUID } from './ids.js'
 import { byteLength } from './json.js'
 import type { Fields } from './json.js'
@@ -18,6 +19,8 @@ export class Call {
   readonly legs: number
   readonly id: string | undefined
   readonly write: boolean
+  /** A second execution could undo what another caller has changed since the first. */
+  readonly unrepeatable: boolean
   readonly poll: boolean
   /** Whether a provisional result gets a warning. */
   readonly warns: boolean
@@ -33,8 +36,9 @@ export class Call {
   flight: { leave(call: Call, timedOut: boolean): void } | undefined
   settle: (failed: boolean, value: unknown) => void = () => undefined
 
-  /** `fields` are the encoded parameters. They are serialised here, once for all attempts. */
-  constructor(readonly method: string, fields: Fields, readonly timeoutMs: number) {
+  /** `given` has the encoded parameters. They are serialised here, once for all attempts. */
+  constructor(readonly method: string, given: Fields, readonly timeoutMs: number) {
+    const fields = checked(method, given)
     const { id, legs } = fields
     if (method === 'payment.create' && !(typeof id === 'string' && UUID.test(id))) {
       throw new (typeof id === 'string' ? RangeError : TypeError)(
@@ -51,6 +55,7 @@ export class Call {
       : Array.isArray(legs) ? legs.length : 1
     this.id = typeof id === 'string' && ABOUT_A_PAYMENT.test(method) ? id : undefined
     this.write = !READS.has(method)
+    this.unrepeatable = UPDATES.has(method) && (fields.if_seq ?? null) === null
     this.poll = method === 'event.list' && fields.wait === true
     this.deadline = performance.now() + timeoutMs
   }
@@ -107,9 +112,13 @@ export class Call {
   }
 }
 
-export function outcomeUnknown({ method, id }: Pick<Call, 'method' | 'id'>, reason: string,
+export function outcomeUnknown(call: Pick<Call, 'method' | 'id' | 'unrepeatable'>, reason: string,
   code: Code, cause: unknown): OutcomeUnknown {
+  const { method, id } = call
   const subject = id ? `${method} ${id}` : method
-  return new OutcomeUnknown(`the outcome of ${subject} is unknown; send it again unchanged, ` +
-    `never with a new id. Cause: ${reason}`, { code, data: { recorded: null }, id, cause })
+  const advice = call.unrepeatable
+    ? 'read the current state before you send it again, or pass if_seq to an update'
+    : 'send it again unchanged, never with a new id'
+  return new OutcomeUnknown(`the outcome of ${subject} is unknown; ${advice}. Cause: ${reason}`,
+    { code, data: { recorded: null }, id, cause })
 }

@@ -1,8 +1,9 @@
 import { Call, outcomeUnknown } from './call.js'
+import { checkAmount } from './checks.js'
 import { LedgerError, Pending, Refused, Unavailable } from './errors.js'
 import { Route } from './flight.js'
 import { Api } from './generated/api.js'
-import { WRAPPERS } from './generated/tables.js'
+import { REMOVED, WRAPPERS } from './generated/tables.js'
 import type * as types from './generated/types.js'
 import { encode, isObject } from './json.js'
 import type { Fields } from './json.js'
@@ -11,9 +12,7 @@ import { Listing } from './listing.js'
 import { checkCallOptions, readSettings } from './options.js'
 import type { CallOptions, ClientOptions } from './options.js'
 import type { Platform, Transport } from './transport.js'
-import {
-  checkDefaults, checkFields, checkNulls, checkResult, requireHeld, tally, withStatuses,
-} from './wrappers.js'
+import { checkResult, requireHeld, tally, withStatuses } from './wrappers.js'
 
 const REQUESTS_MAX = 64 // in flight, not counting coalesced payments and polls
 const PAGE_ROWS = 1_000
@@ -78,11 +77,12 @@ export class BaseClient extends Api {
     if (BOUND_TO_A_CONNECTION.includes(method)) {
       throw new RangeError(`${method} cannot be called directly; use the option key or follow()`)
     }
-    if (isObject(params)) {
-      checkDefaults(method, params, this.#route)
-      checkNulls(method, params, this.#route)
+    const result = await this.#start(method, encode(params), options)
+    if (/^(mandate|rule)\.create$/.test(method) && isObject(result) && result.ended) {
+      throw new Refused(`${String(result.id)} has ended, and ids cannot be reused: choose a new id`,
+        { code: 'ended', data: { retryable: false, recorded: true } })
     }
-    return this.#start(method, encode(params), options)
+    return result
   }
 
   /** The number of decimals of a currency. The result is cached. */
@@ -130,15 +130,15 @@ export class BaseClient extends Api {
   protected async wrap(name: string, params: object, options?: CallOptions):
   Promise<types.PaymentCreateResult> {
     const fields = this.#fieldsOf(name, params)
-    checkFields(name, fields, this.#route)
+    checkAmount(name, fields)
     const result = await this.#start('payment.create', fields, options) as types.PaymentCreateResult
     if (WRAPPERS[name].posts && result.status !== 'posted') throw new Pending(result)
-    checkResult(name, result, this.#route)
+    checkResult(name, result)
     if (name === 'reserveMore' && result.replayed) { // a replay says nothing about the hold
       const hold = await this.payment.get({ id: result.original }, options)
         .catch((error: unknown) => {
-          throw outcomeUnknown({ method: 'payment.create', id: result.id }, String(error),
-            error instanceof LedgerError ? error.code : 'aborted', error)
+          throw outcomeUnknown({ method: 'payment.create', id: result.id, unrepeatable: false },
+            String(error), error instanceof LedgerError ? error.code : 'aborted', error)
         })
       requireHeld(result, hold.status)
     }
@@ -146,8 +146,9 @@ export class BaseClient extends Api {
   }
 
   protected async tallied(method: string, params: object, options?: CallOptions): Promise<unknown> {
+    const atomic = isObject(params) && params.mode === 'atomic'
     const batch = await this.call(method, withStatuses(params), options)
-    return tally(batch as types.PaymentBatchResult, this.#route)
+    return tally(batch as types.PaymentBatchResult, atomic, this.#route)
   }
 
   protected list<Row, Page>(method: string, member: string, params: object = {},
@@ -244,6 +245,12 @@ export class BaseClient extends Api {
       lane.add(call)
     })
   }
+}
+
+// These are not in the types, so that a compiler reports their use too.
+for (const [name, successors] of Object.entries(REMOVED)) {
+  Object.defineProperty(BaseClient.prototype, name, { writable: true, configurable: true,
+    value: () => { throw new TypeError(`the client has no method ${name}; use ${successors}`) } })
 }
 
 function closed({ method, id }: Call): Unavailable {

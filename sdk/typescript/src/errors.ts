@@ -1,7 +1,8 @@
 import type { ErrorCode, ErrorData, PaymentCreateResult } from './generated/types.js'
 
 /** The protocol's error codes, and those of the client. A newer server may send others. */
-export type Code = ErrorCode | 'unreachable' | 'closed' | 'aborted' | 'pending' | (string & {})
+export type Code =
+  ErrorCode | 'unreachable' | 'closed' | 'aborted' | 'pending' | 'ended' | (string & {})
 
 export interface ErrorDetails {
   code: Code
@@ -38,7 +39,7 @@ export class Unavailable extends LedgerError {
   override name = 'Unavailable'
 }
 
-/** The write may have been executed, or may still be. Send it again with the same id. */
+/** The write may have been executed, or may still be. Send a payment again with the same id. */
 export class OutcomeUnknown extends LedgerError {
   override name = 'OutcomeUnknown'
 }

@@ -14,7 +14,6 @@ const BACKOFF_MS = 50
 const BACKOFF_MS_MAX = 1_000
 const GENERATION_MS_MIN = 250 // so that a stream of errors causes few handshakes
 const WARNINGS_MAX = 100 // different ones in the life of a client
-const UNIX_TIME = 'is a Unix time' // in the error about a seq that follow would wait for in vain
 /** How a node that expects TLS answers a request without it. */
 const HANG_UP = /^ {2}(http|ws):.*(closed|reset|hang up)/im
 
@@ -159,6 +158,10 @@ export class Flight {
         }
       }
       if (!failure || !this.prune()) return
+      if (this.calls[0].unrepeatable && this.calls[0].doubt) {
+        route.giveUp(this.calls[0], 'no final answer, and a retry could undo a later change')
+        return
+      }
       if (hopeless.size === nodes || this.calls[0].once) {
         for (const call of this.calls) route.giveUp(call, 'no node accepts the request')
         return
@@ -193,9 +196,6 @@ export class Flight {
     if (call.warns && isObject(result) && result.provisional === true) {
       this.route.warn(`${call.method}: ${String(result.warning)}`)
     }
-    if (error?.data.retryable && error.message.includes(UNIX_TIME)) {
-      this.route.warn(`${call.method}: ${error.message}`)
-    }
     if (error) call.refuse(decode(error) as RpcError)
     else call.end(false, call.method === 'rpc.discover' ? result : decode(result))
   }
@@ -223,10 +223,15 @@ export class Flight {
       }
       const limitMs = Math.max(this.attemptMs, attempt.poll ? POLL_MS : 0)
       const silence = (): string => attempt.sent ? 'no reply' : 'no connection'
-      const timer = setTimeout(() => {
+      const timeOut = (waitedMs: number): void => {
         this.attemptMs = Math.min(2 * this.attemptMs, ATTEMPT_MS_MAX)
         attempt.abandon?.(true)
-        finish(new Failure(`${silence()} within ${limitMs} ms`))
+        finish(new Failure(`${silence()} within ${waitedMs} ms`))
+      }
+      let timer = setTimeout(() => {
+        if (!this.calls[0].unrepeatable || !attempt.sent) timeOut(limitMs)
+        // No other attempt can follow, so this one gets more time.
+        else timer = setTimeout(timeOut, ATTEMPT_MS_MAX, limitMs + ATTEMPT_MS_MAX)
       }, limitMs)
       this.interrupt = (timedOut) => {
         if (this.attempt !== attempt) return

@@ -5,7 +5,7 @@ export interface ClientOptions {
   /** URLs (`http`, `https`, `ws`, `wss`) or `HOST:PORT`. Default: `PAYLEDGER_NODES`. */
   nodes?: string | readonly string[] | undefined
   /** The API key. Default: `PAYLEDGER_KEY`. An empty string sends no key. Prefer `withKey`. */
-  key?: string | undefined
+  key?: string
   /** PEM text of the CA that signed the nodes' certificates. With it, `HOST:PORT` means HTTPS.
    * Default: the file in `PAYLEDGER_CA`, unless a node is an `http` or `ws` URL. */
   ca?: string | undefined
@@ -121,15 +121,16 @@ function environmentCa(nodes: unknown[], readFile: ReadFile | undefined): string
 }
 
 export function readSettings(options: ClientOptions, readFile?: ReadFile): Settings {
+  if (isObject(options) && 'key' in options && (options.key ?? null) === null) {
+    throw new TypeError(`key must not be ${String(options.key)}: pass a key, '' for none, or ` +
+      'omit it to use PAYLEDGER_KEY')
+  }
   check(options, CLIENT_OPTIONS)
   const { nodes = environment('PAYLEDGER_NODES'), timeoutMs = TIMEOUT_MS_DEFAULT } = options
   const list: unknown = typeof nodes === 'string' ? nodes.split(/[\s,]+/).filter(Boolean) : nodes
   if (!Array.isArray(list)) throw new TypeError('nodes must be a string or an array of strings')
   if (list.length === 0) throw new RangeError('no nodes: pass nodes or set PAYLEDGER_NODES')
   const key = (options.key ?? environment('PAYLEDGER_KEY')).trim()
-  if ('key' in options && options.key === undefined && key !== '') {
-    console.warn('payledger: an undefined key falls back to PAYLEDGER_KEY; omit it, or use withKey')
-  }
   if (key !== '' && !/^plk1_[\w-]{43}$/.test(key)) {
     throw new RangeError('the key is malformed: an API key is plk1_ followed by 43 characters')
   }

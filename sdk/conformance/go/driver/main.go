@@ -239,7 +239,7 @@ func begin(c command) func() (any, error) {
 	switch client := clients[c.Client]; c.Op {
 	case "open":
 		count, o := new(atomic.Int64), c.Options
-		config := payledger.Config{Nodes: o.Nodes, Key: o.Key, Timeout: seconds(o.Timeout),
+		config := payledger.Config{Nodes: o.Nodes, Timeout: seconds(o.Timeout),
 			DisableCoalescing: o.Coalesce != nil && !*o.Coalesce,
 			InOrder:           o.InOrder,
 			OnWarning:         warn,
@@ -249,6 +249,8 @@ func begin(c command) func() (any, error) {
 		}
 		if c.Own != nil {
 			client, err = payledger.NewWithKey(c.Own[0], config)
+		} else if o.Key != "" {
+			client, err = payledger.NewWithKey(o.Key, config)
 		} else {
 			client, err = payledger.New(config)
 		}

@@ -19,34 +19,6 @@ export abstract class Api {
     return this.wrap('pay', params, options)
   }
 
-  /** Refunds a payment, in full by default. It returns only once the refund is posted. @deprecated
-   * Without an amount, it refunds everything. Use refundAmount or refundAll. */
-  refund(params: t.RefundParams, options?: CallOptions):
-  Promise<t.PaymentCreateResult> {
-    return this.wrap('refund', params, options)
-  }
-
-  /** Reserves money. A replay reports the hold's current status. @deprecated A retry succeeds even
-   * if the hold has ended. Use reserve. */
-  hold(params: t.HoldParams, options?: CallOptions):
-  Promise<t.PaymentCreateResult> {
-    return this.wrap('hold', params, options)
-  }
-
-  /** Posts a hold, in full by default, and releases the rest unless keep is set. @deprecated
-   * Without an amount, it captures everything. Use captureAmount or captureAll. */
-  capture(params: t.CaptureParams, options?: CallOptions):
-  Promise<t.PaymentCreateResult> {
-    return this.wrap('capture', params, options)
-  }
-
-  /** Adds to a hold, extends it, or both. @deprecated A retry succeeds even if the hold has ended.
-   * Use reserveMore. */
-  raise(params: t.RaiseParams, options?: CallOptions):
-  Promise<t.PaymentCreateResult> {
-    return this.wrap('raise', params, options)
-  }
-
   /** Creates a hold. It fails with hold_ended if the hold of this id has ended. */
   reserve(params: t.ReserveParams, options?: CallOptions):
   Promise<t.PaymentCreateResult> {

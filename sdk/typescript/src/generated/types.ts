@@ -32,18 +32,18 @@ export interface Leg {
   /** must be the currency of both accounts */
   currency?: string | undefined
   /** amount is a ceiling: take what the source has, up to it */
-  up_to?: boolean | undefined
+  up_to?: boolean
 }
 
 export interface Condition {
   /** an account of the legs */
   account: string
   /** afterwards, posted minus held is at least this */
-  min?: bigint | undefined
+  min?: bigint
   /** afterwards, posted plus incoming holds is at most this */
-  max?: bigint | undefined
+  max?: bigint
   /** beforehand, the account has exactly this many entries */
-  entries?: number | undefined
+  entries?: number
 }
 
 export interface BatchItem {
@@ -60,7 +60,7 @@ export interface BatchItem {
   /** 1 to 64 legs instead of the short form */
   legs?: readonly Leg[] | undefined
   /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
+  valid_until?: string | Date
   /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** your own identifier, unique among payments */
@@ -72,7 +72,7 @@ export interface BatchItem {
   /** with an original: an amount for each of its legs, "0" allowed */
   amounts?: readonly bigint[] | undefined
   /** create a hold that expires after this many seconds */
-  hold_seconds?: number | undefined
+  hold_seconds?: number
   /** id of a hold to capture; the remainder is released */
   capture?: string | undefined
   /** id of a hold to release */
@@ -80,11 +80,11 @@ export interface BatchItem {
   /** ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may */
   force?: boolean | undefined
   /** short form: amount is a ceiling; take what the source has */
-  up_to?: boolean | undefined
+  up_to?: boolean
   /** with up_to legs: the exact sum of all legs */
   total?: bigint | undefined
   /** 1 to 8 tests of accounts that must all pass */
-  conditions?: readonly Condition[] | undefined
+  conditions?: readonly Condition[]
   /** with capture and an amount: the rest stays held */
   keep?: boolean | undefined
   /** id of a hold: adds amounts to it, or extends it by hold_seconds */
@@ -94,7 +94,7 @@ export interface BatchItem {
   /** id of a hold: frees amount or amounts of it, and keeps the rest held */
   lower?: string | undefined
   /** short form: spend the expiring credit of debit first */
-  use_expiring?: boolean | undefined
+  use_expiring?: boolean
 }
 
 export interface AccountBalance {
@@ -724,7 +724,7 @@ export interface SimulatedItem {
   /** 1 to 64 legs instead of the short form */
   legs?: readonly Leg[] | undefined
   /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
+  valid_until?: string | Date
   /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** your own identifier, unique among payments */
@@ -736,7 +736,7 @@ export interface SimulatedItem {
   /** with an original: an amount for each of its legs, "0" allowed */
   amounts?: readonly bigint[] | undefined
   /** create a hold that expires after this many seconds */
-  hold_seconds?: number | undefined
+  hold_seconds?: number
   /** id of a hold to capture; the remainder is released */
   capture?: string | undefined
   /** id of a hold to release */
@@ -744,11 +744,11 @@ export interface SimulatedItem {
   /** ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may */
   force?: boolean | undefined
   /** short form: amount is a ceiling; take what the source has */
-  up_to?: boolean | undefined
+  up_to?: boolean
   /** with up_to legs: the exact sum of all legs */
   total?: bigint | undefined
   /** 1 to 8 tests of accounts that must all pass */
-  conditions?: readonly Condition[] | undefined
+  conditions?: readonly Condition[]
   /** with capture and an amount: the rest stays held */
   keep?: boolean | undefined
   /** id of a hold: adds amounts to it, or extends it by hold_seconds */
@@ -758,7 +758,7 @@ export interface SimulatedItem {
   /** id of a hold: frees amount or amounts of it, and keeps the rest held */
   lower?: string | undefined
   /** short form: spend the expiring credit of debit first */
-  use_expiring?: boolean | undefined
+  use_expiring?: boolean
 }
 
 export interface Simulated {
@@ -970,7 +970,7 @@ export interface UserCreatedEvent {
   type: 'user.created'
   /** id of the new user */
   id: string
-  /** read, pay, operate or admin; default pay */
+  /** read, pay, operate or admin */
   role?: 'read' | 'pay' | 'operate' | 'admin'
   /** accounts that the user can pay from: ids, "customer:*", "*"; default ID and ID:* */
   accounts?: string[]
@@ -1093,7 +1093,7 @@ export interface MandateCreatedEvent {
   currency?: string
   /** spending limit; requires currency; default: no limit */
   max?: bigint
-  /** the period that max applies to; days and months are in UTC; default payment */
+  /** required with max: the period that it applies to; days and months are in UTC */
   per: 'payment' | 'day' | 'month' | 'total'
   /** when the mandate expires */
   until?: string
@@ -1143,11 +1143,11 @@ export interface RuleCreatedEvent {
   max: bigint
   /** limit only payments to these accounts; default: all */
   credit?: string
-  /** the period that max applies to; days and months are in UTC; default payment */
+  /** the period that max applies to; days and months are in UTC */
   per: 'payment' | 'day' | 'month' | 'total'
   /** users who can approve payments above max, which are otherwise refused */
   approvers?: string[]
-  /** number of approvals required; default 1 */
+  /** number of approvals; required with several approvers */
   need?: number
   /** seconds allowed for approval; default 86400 */
   within_seconds?: number
@@ -2530,7 +2530,7 @@ export interface PaymentCreateParams {
   /** 1 to 64 legs instead of the short form */
   legs?: readonly Leg[] | undefined
   /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
+  valid_until?: string | Date
   /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** your own identifier, unique among payments */
@@ -2542,7 +2542,7 @@ export interface PaymentCreateParams {
   /** with an original: an amount for each of its legs, "0" allowed */
   amounts?: readonly bigint[] | undefined
   /** create a hold that expires after this many seconds */
-  hold_seconds?: number | undefined
+  hold_seconds?: number
   /** id of a hold to capture; the remainder is released */
   capture?: string | undefined
   /** id of a hold to release */
@@ -2550,11 +2550,11 @@ export interface PaymentCreateParams {
   /** ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may */
   force?: boolean | undefined
   /** short form: amount is a ceiling; take what the source has */
-  up_to?: boolean | undefined
+  up_to?: boolean
   /** with up_to legs: the exact sum of all legs */
   total?: bigint | undefined
   /** 1 to 8 tests of accounts that must all pass */
-  conditions?: readonly Condition[] | undefined
+  conditions?: readonly Condition[]
   /** with capture and an amount: the rest stays held */
   keep?: boolean | undefined
   /** id of a hold: adds amounts to it, or extends it by hold_seconds */
@@ -2564,7 +2564,7 @@ export interface PaymentCreateParams {
   /** id of a hold: frees amount or amounts of it, and keeps the rest held */
   lower?: string | undefined
   /** short form: spend the expiring credit of debit first */
-  use_expiring?: boolean | undefined
+  use_expiring?: boolean
 }
 
 export interface ClusterUpgradeParams {
@@ -2576,30 +2576,30 @@ export interface AccountUpdateParams {
   /** id of the account */
   id: string
   /** open, frozen (cannot send) or closed (cannot send or receive) */
-  state?: 'open' | 'frozen' | 'closed' | undefined
+  state?: 'open' | 'frozen' | 'closed'
   /** how far the balance may fall below zero */
-  overdraft?: bigint | 'unlimited' | undefined
+  overdraft?: bigint | 'unlimited'
   /** update only if the account has not changed since this seq */
   if_seq?: number | undefined
   /** replaces all of its metadata; {} removes it */
   metadata?: Record<string, unknown> | undefined
   /** selects the rules with this tier; empty: none */
-  tier?: string | undefined
+  tier?: string
   /** moves the expiry of an account that has not expired yet */
-  expires_at?: string | Date | undefined
+  expires_at?: string | Date
 }
 
 export interface UserCreateParams {
   /** id of the new user */
   id: string
-  /** read, pay, operate or admin; default pay */
-  role?: 'read' | 'pay' | 'operate' | 'admin' | undefined
+  /** read, pay, operate or admin */
+  role: 'read' | 'pay' | 'operate' | 'admin'
   /** accounts that the user can pay from: ids, "customer:*", "*"; default ID and ID:* */
-  accounts?: readonly string[] | undefined
+  accounts?: readonly string[]
   /** SHA-256 of the user's first API key */
   fingerprint?: string | undefined
   /** requests per second at each node; 0: no limit */
-  rate?: number | undefined
+  rate?: number
   /** further permissions; all but period need the role pay */
   may?: readonly ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' |
     'expire' | 'rate')[] | undefined
@@ -2609,18 +2609,18 @@ export interface UserUpdateParams {
   /** id of the user */
   id: string
   /** read, pay, operate or admin */
-  role?: 'read' | 'pay' | 'operate' | 'admin' | undefined
+  role?: 'read' | 'pay' | 'operate' | 'admin'
   /** replaces the accounts that the user can pay from */
-  accounts?: readonly string[] | undefined
+  accounts?: readonly string[]
   /** true: disable the user's API keys */
-  frozen?: boolean | undefined
+  frozen?: boolean
   /** update only if the user has not changed since this seq */
   if_seq?: number | undefined
   /** requests per second at each node; 0: no limit */
-  rate?: number | undefined
+  rate?: number
   /** replaces the further permissions; empty: none */
   may?: readonly ('close' | 'freeze' | 'unfreeze' | 'force' | 'tier' | 'period' | 'force_pay' |
-    'expire' | 'rate')[] | undefined
+    'expire' | 'rate')[]
 }
 
 export interface KeyCreateParams {
@@ -2629,7 +2629,7 @@ export interface KeyCreateParams {
   /** SHA-256 of the API key */
   fingerprint: string
   /** when the API key expires */
-  until?: string | Date | undefined
+  until?: string | Date
 }
 
 export interface KeyEndParams {
@@ -2655,12 +2655,12 @@ export interface MandateCreateParams {
   credit?: string | undefined
   /** allow only this currency */
   currency?: string | undefined
-  /** spending limit; requires currency; default: no limit */
-  max?: bigint | undefined
-  /** the period that max applies to; days and months are in UTC; default payment */
+  /** spending limit, with currency and per; or unlimited */
+  max: bigint | 'unlimited'
+  /** required with max: the period that it applies to; days and months are in UTC */
   per?: 'payment' | 'day' | 'month' | 'total' | undefined
   /** when the mandate expires */
-  until?: string | Date | undefined
+  until?: string | Date
   /** what a hold releases returns to the period that counted it */
   restores?: boolean | undefined
   /** a pending payment that ends unpaid returns to the period that counted it */
@@ -2681,13 +2681,13 @@ export interface RuleCreateParams {
   currency: string
   /** the spending limit */
   max: bigint
+  /** the period that max applies to; days and months are in UTC */
+  per: 'payment' | 'day' | 'month' | 'total'
   /** limit only payments to these accounts; default: all */
   credit?: string | undefined
-  /** the period that max applies to; days and months are in UTC; default payment */
-  per?: 'payment' | 'day' | 'month' | 'total' | undefined
   /** users who can approve payments above max, which are otherwise refused */
   approvers?: readonly string[] | undefined
-  /** number of approvals required; default 1 */
+  /** number of approvals; required with several approvers */
   need?: number | undefined
   /** seconds allowed for approval; default 86400 */
   within_seconds?: number | undefined
@@ -2719,26 +2719,26 @@ export interface MetadataEraseParams {
 
 export interface PeriodSetParams {
   /** refuse payments with an earlier effective time */
-  closed_before?: string | Date | undefined
+  closed_before?: string | Date
   /** how far from ledger time a restricted user can set effective_at; 0: no limit */
-  window_seconds?: number | undefined
+  window_seconds?: number
   /** the changed_seq that you last read; required to reopen */
   if_seq?: number | undefined
   /** the time zone in which clients read and show dates; empty: none */
   zone?: string | undefined
   /** how far after ledger time any user can set effective_at; 0: no limit */
-  future_seconds?: number | undefined
+  future_seconds?: number
   /** true: unused credit expires with effect 1 ns before its expires_at */
-  date_expiries?: boolean | undefined
+  date_expiries?: boolean
 }
 
 export interface MandateUpdateParams {
   /** id of the mandate */
   id: string
   /** the new limit; what was counted stays counted */
-  max?: bigint | undefined
+  max?: bigint
   /** when the mandate expires */
-  until?: string | Date | undefined
+  until?: string | Date
   /** update only if the mandate has not changed since this seq */
   if_seq?: number | undefined
 }
@@ -2747,9 +2747,9 @@ export interface RuleUpdateParams {
   /** id of the rule */
   id: string
   /** the new limit; what was counted stays counted */
-  max?: bigint | undefined
+  max?: bigint
   /** count forced payments and captures, but never refuse or delay them */
-  counts_forced?: boolean | undefined
+  counts_forced?: boolean
   /** update only if the rule has not changed since this seq */
   if_seq?: number | undefined
 }
@@ -3063,11 +3063,11 @@ export interface PayParams {
   /** 1 to 64 legs instead of the short form */
   legs?: readonly Leg[] | undefined
   /** short form: amount is a ceiling; take what the source has */
-  up_to?: boolean | undefined
+  up_to?: boolean
   /** with up_to legs: the exact sum of all legs */
   total?: bigint | undefined
   /** 1 to 8 tests of accounts that must all pass */
-  conditions?: readonly Condition[] | undefined
+  conditions?: readonly Condition[]
   /** your own identifier, unique among payments */
   reference?: string | undefined
   /** any JSON object, stored as given */
@@ -3075,109 +3075,11 @@ export interface PayParams {
   /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
+  valid_until?: string | Date
   /** short form: spend the expiring credit of debit first */
-  use_expiring?: boolean | undefined
+  use_expiring?: boolean
   /** ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may */
   force?: boolean | undefined
-}
-
-export interface RefundParams {
-  /** id of the payment and its idempotency key */
-  id: string
-  /** id of a posted payment to refund; default amount: all that is not yet refunded */
-  refund: string
-  /** short form: minor units */
-  amount?: bigint | undefined
-  /** with an original: an amount for each of its legs, "0" allowed */
-  amounts?: readonly bigint[] | undefined
-  /** ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may */
-  force?: boolean | undefined
-  /** your own identifier, unique among payments */
-  reference?: string | undefined
-  /** any JSON object, stored as given */
-  metadata?: Record<string, unknown> | undefined
-  /** the time at which reports by effective time count it */
-  effective_at?: string | Date | undefined
-  /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
-  /** with refund: it names a hold, and refunds from all its captures */
-  all_captures?: boolean | undefined
-}
-
-export interface HoldParams {
-  /** id of the payment and its idempotency key */
-  id: string
-  /** create a hold that expires after this many seconds */
-  hold_seconds: number
-  /** short form: account to debit */
-  debit?: string | undefined
-  /** short form: account to credit */
-  credit?: string | undefined
-  /** short form: minor units */
-  amount?: bigint | undefined
-  /** short form: must be the currency of both accounts */
-  currency?: string | undefined
-  /** 1 to 64 legs instead of the short form */
-  legs?: readonly Leg[] | undefined
-  /** short form: amount is a ceiling; take what the source has */
-  up_to?: boolean | undefined
-  /** with up_to legs: the exact sum of all legs */
-  total?: bigint | undefined
-  /** 1 to 8 tests of accounts that must all pass */
-  conditions?: readonly Condition[] | undefined
-  /** your own identifier, unique among payments */
-  reference?: string | undefined
-  /** any JSON object, stored as given */
-  metadata?: Record<string, unknown> | undefined
-  /** the time at which reports by effective time count it */
-  effective_at?: string | Date | undefined
-  /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
-  /** short form: spend the expiring credit of debit first */
-  use_expiring?: boolean | undefined
-}
-
-export interface CaptureParams {
-  /** id of the payment and its idempotency key */
-  id: string
-  /** id of a hold to capture; the remainder is released */
-  capture: string
-  /** short form: minor units */
-  amount?: bigint | undefined
-  /** with an original: an amount for each of its legs, "0" allowed */
-  amounts?: readonly bigint[] | undefined
-  /** with capture and an amount: the rest stays held */
-  keep?: boolean | undefined
-  /** your own identifier, unique among payments */
-  reference?: string | undefined
-  /** any JSON object, stored as given */
-  metadata?: Record<string, unknown> | undefined
-  /** the time at which reports by effective time count it */
-  effective_at?: string | Date | undefined
-  /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
-}
-
-export interface RaiseParams {
-  /** id of the payment and its idempotency key */
-  id: string
-  /** id of a hold: adds amounts to it, or extends it by hold_seconds */
-  raise: string
-  /** short form: minor units */
-  amount?: bigint | undefined
-  /** with an original: an amount for each of its legs, "0" allowed */
-  amounts?: readonly bigint[] | undefined
-  /** create a hold that expires after this many seconds */
-  hold_seconds?: number | undefined
-  /** your own identifier, unique among payments */
-  reference?: string | undefined
-  /** any JSON object, stored as given */
-  metadata?: Record<string, unknown> | undefined
-  /** the time at which reports by effective time count it */
-  effective_at?: string | Date | undefined
-  /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
 }
 
 export interface ReserveParams {
@@ -3196,11 +3098,11 @@ export interface ReserveParams {
   /** 1 to 64 legs instead of the short form */
   legs?: readonly Leg[] | undefined
   /** short form: amount is a ceiling; take what the source has */
-  up_to?: boolean | undefined
+  up_to?: boolean
   /** with up_to legs: the exact sum of all legs */
   total?: bigint | undefined
   /** 1 to 8 tests of accounts that must all pass */
-  conditions?: readonly Condition[] | undefined
+  conditions?: readonly Condition[]
   /** your own identifier, unique among payments */
   reference?: string | undefined
   /** any JSON object, stored as given */
@@ -3208,9 +3110,9 @@ export interface ReserveParams {
   /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
+  valid_until?: string | Date
   /** short form: spend the expiring credit of debit first */
-  use_expiring?: boolean | undefined
+  use_expiring?: boolean
   /** ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may */
   force?: boolean | undefined
 }
@@ -3225,7 +3127,7 @@ export interface ReserveMoreParams {
   /** with an original: an amount for each of its legs, "0" allowed */
   amounts?: readonly bigint[] | undefined
   /** create a hold that expires after this many seconds */
-  hold_seconds?: number | undefined
+  hold_seconds?: number
   /** your own identifier, unique among payments */
   reference?: string | undefined
   /** any JSON object, stored as given */
@@ -3233,7 +3135,7 @@ export interface ReserveMoreParams {
   /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
+  valid_until?: string | Date
   /** ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may */
   force?: boolean | undefined
 }
@@ -3254,7 +3156,7 @@ export interface LowerParams {
   /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
+  valid_until?: string | Date
 }
 
 export interface CaptureAmountParams {
@@ -3275,7 +3177,7 @@ export interface CaptureAmountParams {
   /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
+  valid_until?: string | Date
   /** ignore freezes and overdraft limits; needs admin, or force (refunds) or force_pay in may */
   force?: boolean | undefined
 }
@@ -3292,7 +3194,7 @@ export interface CaptureAllParams {
   /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
+  valid_until?: string | Date
 }
 
 export interface RefundAmountParams {
@@ -3313,7 +3215,7 @@ export interface RefundAmountParams {
   /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
+  valid_until?: string | Date
   /** with refund: it names a hold, and refunds from all its captures */
   all_captures?: boolean | undefined
 }
@@ -3332,7 +3234,7 @@ export interface RefundAllParams {
   /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
+  valid_until?: string | Date
   /** with refund: it names a hold, and refunds from all its captures */
   all_captures?: boolean | undefined
 }
@@ -3349,7 +3251,7 @@ export interface ReleaseParams {
   /** the time at which reports by effective time count it */
   effective_at?: string | Date | undefined
   /** the payment is refused if ledger time is past this time */
-  valid_until?: string | Date | undefined
+  valid_until?: string | Date
 }
 
 export interface FollowParams {

@@ -26,7 +26,6 @@ import payledger.model.AccountUpdateResult;
 import payledger.model.AccountUpdatedEvent;
 import payledger.model.CaptureAllParams;
 import payledger.model.CaptureAmountParams;
-import payledger.model.CaptureParams;
 import payledger.model.ClusterAddParams;
 import payledger.model.ClusterAddResult;
 import payledger.model.ClusterClientsResult;
@@ -49,7 +48,6 @@ import payledger.model.CurrencyListResult;
 import payledger.model.Event;
 import payledger.model.EventListParams;
 import payledger.model.EventListResult;
-import payledger.model.HoldParams;
 import payledger.model.KeyCreateParams;
 import payledger.model.KeyCreateResult;
 import payledger.model.KeyCreatedEvent;
@@ -100,10 +98,8 @@ import payledger.model.PeriodGetParams;
 import payledger.model.PeriodGetResult;
 import payledger.model.PeriodSetParams;
 import payledger.model.PeriodSetResult;
-import payledger.model.RaiseParams;
 import payledger.model.RefundAllParams;
 import payledger.model.RefundAmountParams;
-import payledger.model.RefundParams;
 import payledger.model.ReleaseParams;
 import payledger.model.ReserveMoreParams;
 import payledger.model.ReserveParams;
@@ -138,43 +134,27 @@ public abstract class Api {
       "account.sum", "cluster.clients", "cluster.status", "currency.list", "event.list",
       "ledger.digest", "ledger.info", "ledger.totals", "mandate.list", "payment.get",
       "payment.list", "payment.simulate", "period.get", "rpc.discover", "rule.list", "user.list");
-  static final Map<String, Map<String, String>> NULL_EFFECTS = Map.of(
-      "payment.create", Map.of(
-          "total", "each leg of a sweep takes up to its amount",
-          "hold_seconds", "no hold is made or extended",
-          "up_to", "the amount is not limited to the balance",
-          "use_expiring", "no expiring credit is spent",
-          "conditions", "no condition is tested",
-          "valid_until", "the payment has no deadline"),
-      "account.update", Map.of(
-          "state", "it stays as it is",
-          "overdraft", "it stays as it is",
-          "tier", "it stays as it is",
-          "expires_at", "it stays as it is"),
-      "user.create", Map.of(
-          "accounts", "the user gets the accounts under its id",
-          "rate", "the user has no rate limit"),
-      "user.update", Map.of(
-          "role", "it stays as it is",
-          "accounts", "it stays as it is",
-          "frozen", "it stays as it is",
-          "rate", "it stays as it is",
-          "may", "it stays as it is"),
-      "key.create", Map.of(
-          "until", "the key never expires"),
-      "mandate.create", Map.of(
-          "until", "the mandate never expires"),
-      "mandate.update", Map.of(
-          "max", "it stays as it is",
-          "until", "it stays as it is"),
-      "rule.update", Map.of(
-          "max", "it stays as it is",
-          "counts_forced", "it stays as it is"),
-      "period.set", Map.of(
-          "closed_before", "it stays as it is",
-          "window_seconds", "it stays as it is",
-          "future_seconds", "it stays as it is",
-          "date_expiries", "it stays as it is"));
+  static final Set<String> UPDATES = Set.of("access.set", "account.update", "cluster.add",
+      "cluster.lead", "cluster.remove", "mandate.update", "period.set", "rule.update",
+      "user.update");
+  static final Map<String, List<String>> NOT_NULL = Map.ofEntries(
+      Map.entry("payment.create", List.of("valid_until", "hold_seconds", "up_to", "conditions", "use_expiring")),
+      Map.entry("account.update", List.of("state", "overdraft", "tier", "expires_at")),
+      Map.entry("user.create", List.of("accounts", "rate")),
+      Map.entry("user.update", List.of("role", "accounts", "frozen", "rate", "may")),
+      Map.entry("key.create", List.of("until")),
+      Map.entry("mandate.create", List.of("max", "until")),
+      Map.entry("period.set", List.of("closed_before", "window_seconds", "future_seconds", "date_expiries")),
+      Map.entry("mandate.update", List.of("max", "until")),
+      Map.entry("rule.update", List.of("max", "counts_forced")),
+      Map.entry("items", List.of("valid_until", "hold_seconds", "up_to", "conditions", "use_expiring")),
+      Map.entry("legs", List.of("up_to")),
+      Map.entry("conditions", List.of("min", "max", "entries")));
+  static final Map<String, String> ADVICE = Map.of(
+      "role", "pass read, pay, operate or admin",
+      "max", "pass a limit, or for a mandate unlimited",
+      "per", "pass day, month or total for a sum, or payment for each payment alone",
+      "need", "with several approvers, pass the number of approvals");
   static final Map<String, Class<? extends Event>> EVENTS = Map.ofEntries(
       Map.entry("currency.created", CurrencyCreatedEvent.class),
       Map.entry("account.opened", AccountOpenedEvent.class),
@@ -209,7 +189,6 @@ public abstract class Api {
     POSTED, // a payment that is not posted fails
     HELD, // a hold that is not held fails
     RAISED, // a raise fails unless its hold is held
-    WARNS, // a hold that is not held gets a warning
     TALLIED, // a batch gets its counts and its list of refusals
     CONTINUED // the cursor is followed to its end
   }
@@ -232,86 +211,6 @@ public abstract class Api {
   /** Like pay, without blocking. */
   public CompletableFuture<PaymentCreateResult> payAsync(PayParams params) {
     return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
-  }
-
-  /**
-   * Refunds a payment, in full by default. It returns only once the refund is posted.
-   *
-   * @deprecated Without an amount, it refunds everything. Use refundAmount or refundAll.
-   */
-  @Deprecated
-  public PaymentCreateResult refund(RefundParams params) {
-    return invoke("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
-  }
-
-  /**
-   * Like refund, without blocking.
-   *
-   * @deprecated Without an amount, it refunds everything. Use refundAmount or refundAll.
-   */
-  @Deprecated
-  public CompletableFuture<PaymentCreateResult> refundAsync(RefundParams params) {
-    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
-  }
-
-  /**
-   * Reserves money. A replay reports the hold's current status.
-   *
-   * @deprecated A retry succeeds even if the hold has ended. Use reserve.
-   */
-  @Deprecated
-  public PaymentCreateResult hold(HoldParams params) {
-    return invoke("payment.create", params, PaymentCreateResult.class, Mode.WARNS);
-  }
-
-  /**
-   * Like hold, without blocking.
-   *
-   * @deprecated A retry succeeds even if the hold has ended. Use reserve.
-   */
-  @Deprecated
-  public CompletableFuture<PaymentCreateResult> holdAsync(HoldParams params) {
-    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.WARNS);
-  }
-
-  /**
-   * Posts a hold, in full by default, and releases the rest unless keep is set.
-   *
-   * @deprecated Without an amount, it captures everything. Use captureAmount or captureAll.
-   */
-  @Deprecated
-  public PaymentCreateResult capture(CaptureParams params) {
-    return invoke("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
-  }
-
-  /**
-   * Like capture, without blocking.
-   *
-   * @deprecated Without an amount, it captures everything. Use captureAmount or captureAll.
-   */
-  @Deprecated
-  public CompletableFuture<PaymentCreateResult> captureAsync(CaptureParams params) {
-    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.POSTED);
-  }
-
-  /**
-   * Adds to a hold, extends it, or both.
-   *
-   * @deprecated A retry succeeds even if the hold has ended. Use reserveMore.
-   */
-  @Deprecated
-  public PaymentCreateResult raise(RaiseParams params) {
-    return invoke("payment.create", params, PaymentCreateResult.class, Mode.PLAIN);
-  }
-
-  /**
-   * Like raise, without blocking.
-   *
-   * @deprecated A retry succeeds even if the hold has ended. Use reserveMore.
-   */
-  @Deprecated
-  public CompletableFuture<PaymentCreateResult> raiseAsync(RaiseParams params) {
-    return invokeAsync("payment.create", params, PaymentCreateResult.class, Mode.PLAIN);
   }
 
   /** Creates a hold. It fails with hold_ended if the hold of this id has ended. */

@@ -9,6 +9,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import payledger.model.BatchMode;
 import payledger.model.ErrorCode;
 import payledger.model.ErrorData;
 import payledger.model.RpcError;
@@ -24,6 +25,8 @@ final class Call {
   final UUID id;
   final int legs;
   final boolean write;
+  final boolean unrepeatable; // a second execution could undo another caller's later change
+  final boolean atomic;
   final boolean poll;
   final boolean warns; // a provisional result gets a warning
   final long started = System.nanoTime();
@@ -43,7 +46,8 @@ final class Call {
   Runnable onEnd = () -> {};
   Flight flight; // null while the call is queued
 
-  Call(String method, ObjectNode fields, Duration timeout) {
+  Call(String method, ObjectNode given, Duration timeout) {
+    ObjectNode fields = Omissions.checked(method, given);
     this.method = method;
     warns = fields.path("final").asBoolean(true);
     params = Json.write(warns ? fields : fields.deepCopy().without("final")); // older nodes lack it
@@ -65,6 +69,8 @@ final class Call {
         || fields.hasNonNull("lower") || fields.path("use_expiring").asBoolean()
         ? FOLLOW_UP_LEGS : Math.max(1, fields.path("legs").size());
     write = !Api.READS.contains(method);
+    unrepeatable = Api.UPDATES.contains(method) && !fields.hasNonNull("if_seq");
+    atomic = fields.path("mode").asText().equals(BatchMode.ATOMIC);
     poll = method.equals("event.list") && fields.path("wait").asBoolean();
     timeoutMs = TimeUnit.MILLISECONDS.convert(timeout);
   }
@@ -182,11 +188,11 @@ final class Call {
   /** The error of a call whose result cannot be passed on. */
   LedgerException undecoded(Throwable cause) {
     LedgerException failed = unavailable("unreachable", "cannot decode the result", cause);
-    return write ? new OutcomeUnknownException(method, failed) : failed;
+    return write ? new OutcomeUnknownException(this, failed) : failed;
   }
 
   /** Ends the call with an error that says nothing about its earlier attempts. */
   void fail(LedgerException error) {
-    end(null, doubt ? new OutcomeUnknownException(method, error) : error);
+    end(null, doubt ? new OutcomeUnknownException(this, error) : error);
   }
 }

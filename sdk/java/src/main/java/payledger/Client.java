@@ -11,7 +11,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Function;
-import payledger.model.CaptureParams;
 import payledger.model.ErrorCode;
 import payledger.model.Event;
 import payledger.model.EventListResult;
@@ -19,7 +18,6 @@ import payledger.model.FollowParams;
 import payledger.model.PaymentBatchResult;
 import payledger.model.PaymentCreateResult;
 import payledger.model.PaymentGetParams;
-import payledger.model.RefundParams;
 
 /**
  * A thread-safe client of one cluster. Create one and share it, because only the payments of one
@@ -117,7 +115,7 @@ public final class Client extends Api implements AutoCloseable {
 
   @Override
   <T> T invoke(String method, Params params, Class<T> type, Mode mode) {
-    ObjectNode fields = fields(method, params, mode);
+    ObjectNode fields = fields(params, mode);
     while (true) {
       Call call = new Call(method, fields, timeout);
       T result = await(call, type, mode);
@@ -132,7 +130,7 @@ public final class Client extends Api implements AutoCloseable {
 
   @Override
   <T> CompletableFuture<T> invokeAsync(String method, Params params, Class<T> type, Mode mode) {
-    ObjectNode fields = fields(method, params, mode);
+    ObjectNode fields = fields(params, mode);
     return later(new Call(method, fields, timeout), type, mode, new CompletableFuture<>(), fields);
   }
 
@@ -158,26 +156,20 @@ public final class Client extends Api implements AutoCloseable {
     try {
       status = payment().get(new PaymentGetParams().id(raise.original())).status();
     } catch (LedgerException e) {
-      throw new OutcomeUnknownException("payment.create", raise.id(), e);
+      throw new OutcomeUnknownException("payment.create", raise.id(), false, e);
     }
     Wrappers.requireHeld(raise, status);
   }
 
   /** A call serialises its fields at once, so only further pages need a copy. */
-  private ObjectNode fields(String method, Params params, Mode mode) {
+  private ObjectNode fields(Params params, Mode mode) {
     ObjectNode fields = params == null ? Json.object() : params.checked();
-    if ((params instanceof RefundParams || params instanceof CaptureParams) && !params.hasAmount()) {
-      engine.warn("%1$s without an amount %1$ss everything; use %1$sAmount or %1$sAll"
-          .formatted(params instanceof RefundParams ? "refund" : "capture"));
-    }
-    Wrappers.checkDefaults(params, fields, engine);
-    Wrappers.checkNulls(method, params, fields, engine);
     return mode == Mode.CONTINUED ? fields.deepCopy()
         : mode == Mode.TALLIED ? Wrappers.withStatuses(fields) : fields;
   }
 
   private ObjectNode paged(Params params) {
-    return Json.object().put("limit", PAGE_ROWS).setAll(fields("", params, Mode.CONTINUED));
+    return Json.object().put("limit", PAGE_ROWS).setAll(fields(params, Mode.CONTINUED));
   }
 
   /** Copies the cursor of a finished call into the fields, and returns whether a page follows. */
@@ -190,9 +182,6 @@ public final class Client extends Api implements AutoCloseable {
   private Call raw(String method, ObjectNode params) {
     check(!method.matches("session\\.login|event\\.(un)?subscribe"),
         "%s cannot be called directly; use the option key or follow()", method);
-    if (params != null) {
-      Wrappers.checkNulls(method, null, params, engine);
-    }
     return new Call(method, params, timeout);
   }
 
@@ -277,7 +266,7 @@ public final class Client extends Api implements AutoCloseable {
     T result;
     try {
       JsonNode json = call.done.join();
-      result = Json.read(mode == Mode.TALLIED ? Wrappers.tallied(json) : json, type);
+      result = Json.read(mode == Mode.TALLIED ? Wrappers.tallied(json, call.atomic) : json, type);
     } catch (CompletionException e) {
       throw (LedgerException) e.getCause();
     } catch (RuntimeException e) {
@@ -287,11 +276,11 @@ public final class Client extends Api implements AutoCloseable {
       engine.warn(call.method + ": " + call.done.join().path("warning").asText());
     }
     if (result instanceof PaymentCreateResult paid) {
-      Wrappers.check(mode, paid, engine);
-    } else if (result instanceof PaymentBatchResult batch && !batch.ended().isEmpty()) {
-      engine.warn("a batch resent a hold that has ended, so it reserves nothing; use the result's "
-          + "ended() to find it");
+      Wrappers.check(mode, paid);
+    } else if (call.atomic && result instanceof PaymentBatchResult batch && !batch.ended().isEmpty()) {
+      engine.warn("an atomic batch resent a hold that has ended; see the result's ended()");
     }
+    Wrappers.requireActive(call.method, call.done.join());
     return result;
   }
 }

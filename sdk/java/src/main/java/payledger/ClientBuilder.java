@@ -41,6 +41,7 @@ public final class ClientBuilder {
 
   /** The API key, or an empty string for none. The default is PAYLEDGER_KEY. */
   public ClientBuilder key(String key) {
+    check(key != null, "key must not be null: pass a key, \"\" for none, or omit it to use PAYLEDGER_KEY");
     this.key = key.strip();
     return this;
   }

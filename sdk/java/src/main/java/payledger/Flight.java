@@ -97,9 +97,6 @@ final class Flight {
     }
     for (Client.Retry retry; (retry = exchange()) != null; ) {
       releaseAll();
-      if (retry.reason().contains("is a Unix time")) { // follow would wait for this seq in vain
-        engine.warn(retry.method() + ": " + retry.reason());
-      }
       try {
         engine.onRetry.accept(retry);
       } catch (RuntimeException | Error e) {
@@ -162,6 +159,7 @@ final class Flight {
   private Client.Retry exchange() {
     Attempt current;
     long limitMs;
+    long patienceMs; // for a request that is sent and cannot be repeated
     synchronized (engine) {
       if (!prune()) {
         return null;
@@ -172,17 +170,25 @@ final class Flight {
       current.body = body(current.id, current.floor);
       count(calls.get(0).poll ? 0 : 1);
       limitMs = Math.max(attemptMs, calls.get(0).poll ? POLL_MS : 0);
+      patienceMs = calls.get(0).unrepeatable ? ATTEMPT_MS_MAX : 0;
     }
     releaseAll(); // the calls that prune() has expired
-    var timer = Threads.after(limitMs, () -> interrupt(current));
+    var timer = Threads.after(limitMs, () -> {
+      if (patienceMs == 0 || !current.seal()) {
+        interrupt(current);
+      }
+    });
+    var last = patienceMs == 0 ? timer : Threads.after(limitMs + patienceMs, () -> interrupt(current));
     Failure failure;
     try {
       failure = engine.transport.send(current);
     } catch (InterruptedException e) {
-      failure = new Failure(current.silence() + " within " + limitMs + " ms");
+      failure = new Failure(current.silence() + " within "
+          + (current.seal() ? limitMs + patienceMs : limitMs) + " ms");
       attemptMs = Math.min(2 * attemptMs, ATTEMPT_MS_MAX);
     }
     Threads.cancel(timer);
+    Threads.cancel(last);
     synchronized (engine) {
       attempt = null;
       Thread.interrupted(); // the timer may have fired just after the reply
@@ -282,6 +288,11 @@ final class Flight {
   /** Drops the calls that have ended, and returns whether any remain. */
   private boolean prune() {
     calls.stream().filter(call -> call.remainingMs() <= 0).forEach(engine::expire);
+    for (Call call : calls) { // here, so that it also follows an error on this thread
+      if (call.unrepeatable && call.doubt && !call.ended()) {
+        engine.giveUp(call, "no final answer, and a retry could undo a later change", null);
+      }
+    }
     calls.removeIf(Call::ended);
     return !calls.isEmpty();
   }

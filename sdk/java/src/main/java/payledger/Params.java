@@ -4,23 +4,21 @@ import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.databind.node.BooleanNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigInteger;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.UUID;
 import payledger.model.CaptureAmountParams;
 import payledger.model.LowerParams;
 import payledger.model.RefundAmountParams;
 
 /**
- * The parameters of a call. Setting a field to null removes it, but an amount must not be null.
- * A call copies its parameters when it starts. They are not thread-safe.
+ * The parameters of a call. Setting a field to null removes it, unless that would move more money,
+ * give more rights or skip a change: the setter then throws. A call copies its parameters when it
+ * starts. They are not thread-safe.
  */
 public abstract class Params {
   private final ObjectNode fields = Json.object();
   private final String[] required;
-  private Set<String> nulls = Set.of(); // the fields that were set to null, also in items
 
   protected Params(String... required) {
     this.required = required;
@@ -36,9 +34,7 @@ public abstract class Params {
   final ObjectNode checked() {
     for (String name : required) {
       // Without hold_seconds, for example, a hold would be posted as a payment.
-      if (!fields.hasNonNull(name)) {
-        throw new IllegalArgumentException(getClass().getSimpleName() + " needs the field " + name);
-      }
+      Omissions.require(getClass().getSimpleName(), fields, name, true);
     }
     if ((this instanceof RefundAmountParams || this instanceof CaptureAmountParams) && !hasAmount()) {
       throw new IllegalArgumentException(getClass().getSimpleName()
@@ -50,7 +46,7 @@ public abstract class Params {
     return fields;
   }
 
-  final boolean hasAmount() {
+  private boolean hasAmount() {
     return fields.hasNonNull("amount") || fields.hasNonNull("amounts");
   }
 
@@ -68,36 +64,23 @@ public abstract class Params {
     fields.setAll(json.deepCopy());
   }
 
-  /** Whether the field is absent because it was set to null, here or in a nested object. */
-  final boolean wasNull(String name) {
-    return nulls.contains(name) && !fields.hasNonNull(name);
-  }
-
-  private void keepNull(String name) {
-    nulls = nulls.isEmpty() ? new HashSet<>() : nulls;
-    nulls.add(name);
-  }
-
   protected final <T> T get(String name, Class<T> type) {
     return Json.read(fields.get(name), type);
   }
 
   protected final void set(String name, Object value) {
-    if (value instanceof List<?> list) {
-      for (Object one : list) {
-        if (one instanceof Params nested) {
-          nested.nulls.forEach(this::keepNull);
-        }
-      }
-    }
     if (value == null) {
-      keepNull(name);
       fields.remove(name);
     } else if (value instanceof String || value instanceof UUID) {
       fields.put(name, value.toString());
     } else {
       fields.set(name, Json.MAPPER.valueToTree(value));
     }
+  }
+
+  protected final void setNotNull(String name, Object value) {
+    ClientBuilder.check(value != null, Omissions.NULL, "", name);
+    set(name, value);
   }
 
   /** A refund without an amount refunds everything, so null must not remove the field. */

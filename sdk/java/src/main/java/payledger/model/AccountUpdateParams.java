@@ -35,13 +35,13 @@ public final class AccountUpdateParams extends Params {
 
   /** Open, frozen (cannot send) or closed (cannot send or receive). */
   public AccountUpdateParams state(String value) {
-    set("state", value);
+    setNotNull("state", value);
     return this;
   }
 
   /** How far the balance may fall below zero. */
   public AccountUpdateParams overdraft(Overdraft value) {
-    set("overdraft", value);
+    setNotNull("overdraft", value);
     return this;
   }
 
@@ -65,13 +65,13 @@ public final class AccountUpdateParams extends Params {
 
   /** Selects the rules with this tier; empty: none. */
   public AccountUpdateParams tier(String value) {
-    set("tier", value);
+    setNotNull("tier", value);
     return this;
   }
 
   /** Moves the expiry of an account that has not expired yet. */
   public AccountUpdateParams expiresAt(Instant value) {
-    set("expires_at", value);
+    setNotNull("expires_at", value);
     return this;
   }
 }

@@ -75,7 +75,7 @@ public final class CaptureAllParams extends Params {
 
   /** The payment is refused if ledger time is past this time. */
   public CaptureAllParams validUntil(Instant value) {
-    set("valid_until", value);
+    setNotNull("valid_until", value);
     return this;
   }
 }

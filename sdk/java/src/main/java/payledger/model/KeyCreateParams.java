@@ -34,7 +34,7 @@ public final class KeyCreateParams extends Params {
 
   /** When the API key expires. */
   public KeyCreateParams until(Instant value) {
-    set("until", value);
+    setNotNull("until", value);
     return this;
   }
 }

@@ -95,7 +95,7 @@ public final class LowerParams extends Params {
 
   /** The payment is refused if ledger time is past this time. */
   public LowerParams validUntil(Instant value) {
-    set("valid_until", value);
+    setNotNull("valid_until", value);
     return this;
   }
 }

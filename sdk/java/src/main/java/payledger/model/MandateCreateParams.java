@@ -7,11 +7,11 @@ import java.math.BigInteger;
 import java.time.Instant;
 import payledger.Params;
 
-/** The parameters of mandate.create. Required: id, holder, debit. */
+/** The parameters of mandate.create. Required: id, holder, debit, max. */
 public final class MandateCreateParams extends Params {
   /** Starts without any field. */
   public MandateCreateParams() {
-    super("id", "holder", "debit");
+    super("id", "holder", "debit", "max");
   }
 
   /** Restores what {@link #toJson} returned. */
@@ -56,19 +56,25 @@ public final class MandateCreateParams extends Params {
     return this;
   }
 
-  /** Spending limit; requires currency; default: no limit. */
+  /** Sets no max. */
+  public MandateCreateParams unlimited() {
+    set("max", "unlimited");
+    return this;
+  }
+
+  /** Spending limit, with currency and per; or unlimited. */
   public MandateCreateParams max(long value) {
     setAmount("max", BigInteger.valueOf(value));
     return this;
   }
 
-  /** Spending limit; requires currency; default: no limit. */
+  /** Spending limit, with currency and per; or unlimited. */
   public MandateCreateParams max(BigInteger value) {
     setAmount("max", value);
     return this;
   }
 
-  /** The period that max applies to; days and months are in UTC; default payment; one of payment,
+  /** Required with max: the period that it applies to; days and months are in UTC; one of payment,
    * day, month, total. */
   public MandateCreateParams per(String value) {
     set("per", value);
@@ -77,7 +83,7 @@ public final class MandateCreateParams extends Params {
 
   /** When the mandate expires. */
   public MandateCreateParams until(Instant value) {
-    set("until", value);
+    setNotNull("until", value);
     return this;
   }
 

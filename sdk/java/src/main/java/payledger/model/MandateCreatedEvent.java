@@ -16,7 +16,7 @@ import java.time.Instant;
  * @param credit accounts to pay to; default: all credit-normal accounts
  * @param currency allow only this currency
  * @param max spending limit; requires currency; default: no limit
- * @param per the period that max applies to; days and months are in UTC; default payment; one of
+ * @param per required with max: the period that it applies to; days and months are in UTC; one of
  *     payment, day, month, total
  * @param until when the mandate expires
  * @param restores what a hold releases returns to the period that counted it

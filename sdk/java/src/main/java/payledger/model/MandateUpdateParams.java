@@ -46,7 +46,7 @@ public final class MandateUpdateParams extends Params {
 
   /** When the mandate expires. */
   public MandateUpdateParams until(Instant value) {
-    set("until", value);
+    setNotNull("until", value);
     return this;
   }
 

@@ -107,7 +107,7 @@ public final class PayParams extends Params {
 
   /** 1 to 8 tests of accounts that must all pass. */
   public PayParams conditions(List<Condition> value) {
-    set("conditions", value);
+    setNotNull("conditions", value);
     return this;
   }
 
@@ -143,7 +143,7 @@ public final class PayParams extends Params {
 
   /** The payment is refused if ledger time is past this time. */
   public PayParams validUntil(Instant value) {
-    set("valid_until", value);
+    setNotNull("valid_until", value);
     return this;
   }
 

@@ -89,7 +89,7 @@ public final class PaymentCreateParams extends Params {
 
   /** The payment is refused if ledger time is past this time. */
   public PaymentCreateParams validUntil(Instant value) {
-    set("valid_until", value);
+    setNotNull("valid_until", value);
     return this;
   }
 
@@ -173,7 +173,7 @@ public final class PaymentCreateParams extends Params {
 
   /** 1 to 8 tests of accounts that must all pass. */
   public PaymentCreateParams conditions(List<Condition> value) {
-    set("conditions", value);
+    setNotNull("conditions", value);
     return this;
   }
 

@@ -22,7 +22,7 @@ public final class PeriodSetParams extends Params {
 
   /** Refuse payments with an earlier effective time. */
   public PeriodSetParams closedBefore(Instant value) {
-    set("closed_before", value);
+    setNotNull("closed_before", value);
     return this;
   }
 

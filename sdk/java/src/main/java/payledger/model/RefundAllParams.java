@@ -81,7 +81,7 @@ public final class RefundAllParams extends Params {
 
   /** The payment is refused if ledger time is past this time. */
   public RefundAllParams validUntil(Instant value) {
-    set("valid_until", value);
+    setNotNull("valid_until", value);
     return this;
   }
 

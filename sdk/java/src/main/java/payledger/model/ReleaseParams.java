@@ -75,7 +75,7 @@ public final class ReleaseParams extends Params {
 
   /** The payment is refused if ledger time is past this time. */
   public ReleaseParams validUntil(Instant value) {
-    set("valid_until", value);
+    setNotNull("valid_until", value);
     return this;
   }
 }

@@ -101,7 +101,7 @@ public final class ReserveMoreParams extends Params {
 
   /** The payment is refused if ledger time is past this time. */
   public ReserveMoreParams validUntil(Instant value) {
-    set("valid_until", value);
+    setNotNull("valid_until", value);
     return this;
   }
 

@@ -113,7 +113,7 @@ public final class ReserveParams extends Params {
 
   /** 1 to 8 tests of accounts that must all pass. */
   public ReserveParams conditions(List<Condition> value) {
-    set("conditions", value);
+    setNotNull("conditions", value);
     return this;
   }
 
@@ -149,7 +149,7 @@ public final class ReserveParams extends Params {
 
   /** The payment is refused if ledger time is past this time. */
   public ReserveParams validUntil(Instant value) {
-    set("valid_until", value);
+    setNotNull("valid_until", value);
     return this;
   }
 

@@ -7,11 +7,11 @@ import java.math.BigInteger;
 import java.util.List;
 import payledger.Params;
 
-/** The parameters of rule.create. Required: id, debit, currency, max. */
+/** The parameters of rule.create. Required: id, debit, currency, max, per. */
 public final class RuleCreateParams extends Params {
   /** Starts without any field. */
   public RuleCreateParams() {
-    super("id", "debit", "currency", "max");
+    super("id", "debit", "currency", "max", "per");
   }
 
   /** Restores what {@link #toJson} returned. */
@@ -56,16 +56,16 @@ public final class RuleCreateParams extends Params {
     return this;
   }
 
-  /** Limit only payments to these accounts; default: all. */
-  public RuleCreateParams credit(String value) {
-    set("credit", value);
+  /** The period that max applies to; days and months are in UTC; one of payment, day, month,
+   * total. */
+  public RuleCreateParams per(String value) {
+    set("per", value);
     return this;
   }
 
-  /** The period that max applies to; days and months are in UTC; default payment; one of payment,
-   * day, month, total. */
-  public RuleCreateParams per(String value) {
-    set("per", value);
+  /** Limit only payments to these accounts; default: all. */
+  public RuleCreateParams credit(String value) {
+    set("credit", value);
     return this;
   }
 
@@ -81,7 +81,7 @@ public final class RuleCreateParams extends Params {
     return this;
   }
 
-  /** Number of approvals required; default 1. */
+  /** Number of approvals; required with several approvers. */
   public RuleCreateParams need(long value) {
     set("need", value);
     return this;

@@ -16,10 +16,10 @@ import java.util.List;
  * @param currency limit only payments in this currency
  * @param max the spending limit
  * @param credit limit only payments to these accounts; default: all
- * @param per the period that max applies to; days and months are in UTC; default payment; one of
- *     payment, day, month, total
+ * @param per the period that max applies to; days and months are in UTC; one of payment, day,
+ *     month, total
  * @param approvers users who can approve payments above max, which are otherwise refused
- * @param need number of approvals required; default 1
+ * @param need number of approvals; required with several approvers
  * @param withinSeconds seconds allowed for approval; default 86400
  * @param restores what a hold releases returns to the period that counted it
  * @param exemptForced neither count nor refuse forced refunds

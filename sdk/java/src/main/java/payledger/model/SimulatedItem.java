@@ -79,7 +79,7 @@ public final class SimulatedItem extends Params {
 
   /** The payment is refused if ledger time is past this time. */
   public SimulatedItem validUntil(Instant value) {
-    set("valid_until", value);
+    setNotNull("valid_until", value);
     return this;
   }
 
@@ -163,7 +163,7 @@ public final class SimulatedItem extends Params {
 
   /** 1 to 8 tests of accounts that must all pass. */
   public SimulatedItem conditions(List<Condition> value) {
-    set("conditions", value);
+    setNotNull("conditions", value);
     return this;
   }
 

@@ -6,11 +6,11 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import payledger.Params;
 
-/** The parameters of user.create. Required: id. */
+/** The parameters of user.create. Required: id, role. */
 public final class UserCreateParams extends Params {
   /** Starts without any field. */
   public UserCreateParams() {
-    super("id");
+    super("id", "role");
   }
 
   /** Restores what {@link #toJson} returned. */
@@ -31,7 +31,7 @@ public final class UserCreateParams extends Params {
     return get("id", String.class);
   }
 
-  /** Read, pay, operate or admin; default pay. */
+  /** Read, pay, operate or admin. */
   public UserCreateParams role(String value) {
     set("role", value);
     return this;
@@ -39,7 +39,7 @@ public final class UserCreateParams extends Params {
 
   /** Accounts that the user can pay from: ids, "customer:*", "*"; default ID and ID:*. */
   public UserCreateParams accounts(List<String> value) {
-    set("accounts", value);
+    setNotNull("accounts", value);
     return this;
   }
 

@@ -11,7 +11,7 @@ import java.util.List;
  * @param cursor continues after this event
  * @param type what happened
  * @param id id of the new user
- * @param role read, pay, operate or admin; default pay
+ * @param role read, pay, operate or admin
  * @param accounts accounts that the user can pay from: ids, "customer:*", "*"; default ID and ID:*
  * @param fingerprint SHA-256 of the user's first API key
  * @param rate requests per second at each node; 0: no limit

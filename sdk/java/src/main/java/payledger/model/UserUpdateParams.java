@@ -33,13 +33,13 @@ public final class UserUpdateParams extends Params {
 
   /** Read, pay, operate or admin. */
   public UserUpdateParams role(String value) {
-    set("role", value);
+    setNotNull("role", value);
     return this;
   }
 
   /** Replaces the accounts that the user can pay from. */
   public UserUpdateParams accounts(List<String> value) {
-    set("accounts", value);
+    setNotNull("accounts", value);
     return this;
   }
 
@@ -69,7 +69,7 @@ public final class UserUpdateParams extends Params {
 
   /** Replaces the further permissions; empty: none. */
   public UserUpdateParams may(List<String> value) {
-    set("may", value);
+    setNotNull("may", value);
     return this;
   }
 
