@@ -1,55 +1,68 @@
-"""The client libraries keep the names, classes and arguments of each release."""
+"""A program for the client libraries of the last release keeps working, apart from the breaks that
+tests/releases/libraries/ lists."""
 import asyncio
+import difflib
+import io
 import json
+import os
 import pathlib
-import shutil
+import subprocess
+import sys
+import tarfile
 
-from harness import TREE, case
-from releases import LIBRARIES, library_interfaces
-
-# (file, old text, new text, what must be reported)
-BREAKS = [
-    ("python/payledger/__init__.py", '"new_key", ', "", "python payledger lost new_key"),
-    ("python/payledger/_errors.py", "class Refused(LedgerError)", "class Refused(Exception)",
-     "python payledger.Refused lost extends LedgerError"),
-    ("python/payledger/_sync_api.py", "        closed: bool,\n",
-     "        closed: bool, why: str,\n", "python payledger.Client.access.set needs why"),
-    ("typescript/src/shared.ts", "export { idFrom }", "export { idFrom as idOf }",
-     "typescript node lost idFrom"),
-    ("typescript/src/node.ts", "newId(): string", "newId(seed: number): string",
-     "typescript node.newId needs argument 0"),
-    ("go/ids.go", "func NewID()", "func NewID(seed int)", "go payledger lost NewID func() string"),
-    ("java/src/main/java/payledger/Ids.java", "public static UUID idFrom", "static UUID idFrom",
-     "java payledger.Ids lost static java.util.UUID idFrom(java.util.UUID, java.lang.String)"),
-]
+from cluster import inherited
+from harness import TREE, Skip, case
+from releases import LIBRARIES, TENTH, library_interfaces
 
 
-async def breaks_of(checkout):
-    today = await asyncio.to_thread(library_interfaces, checkout)
+def check_listed(name, found):
+    listed = (LIBRARIES / name).read_text("utf-8").splitlines()
+    assert found == listed, "\n".join(difflib.unified_diff(listed, found, name, "today", n=0))
+
+
+async def output(*command, **options):
+    done = await asyncio.to_thread(subprocess.run, command, capture_output=True, text=True,
+                                   check=False, **options)
+    assert done.returncode == 0, f"{command}: {done.stdout}{done.stderr}"
+    return done.stdout
+
+
+@case(120)
+async def the_interface_differs_only_as_listed(_run):
+    today = await asyncio.to_thread(library_interfaces, TREE)
     found = []
-    recorded = "".join(file.read_text("utf-8") for file in sorted(LIBRARIES.glob("*.jsonl")))
-    for old in map(json.loads, recorded.splitlines()):
+    for old in map(json.loads, (LIBRARIES / f"{TENTH}.jsonl").read_text("utf-8").splitlines()):
         name = old["name"]
-        new = today.get(name, {"has": [], "needs": []})
-        found += [f"{name} lost {one}" for one in old["has"] if one not in new["has"]]
-        found += [f"{name} needs {one}" for one in new["needs"] if one not in old["needs"]]
-    return found
+        if new := today.get(name):
+            found += [f"{name} lost {one}" for one in old["has"] if one not in new["has"]]
+            found += [f"{name} needs {one}" for one in new["needs"] if one not in old["needs"]]
+        else:
+            found.append(f"{name} is gone")
+    check_listed("interface.txt", sorted(found))
 
 
-@case(120)
-async def the_interface_of_each_release_is_kept(_run):
-    found = await breaks_of(TREE)
-    assert not found, "\n".join(found[:40])
+@case(240)
+async def only_the_listed_calls_fail(run):
+    found = await output(LIBRARIES / "replay", TREE, os.path.dirname(run.binary("payledgerd")))
+    check_listed("calls.txt", found.splitlines())
 
 
-@case(120)
-async def a_break_of_the_interface_is_found(run):
-    checkout = pathlib.Path(run.cluster().dir)
-    for part in ("python/payledger", "typescript/src", "go", "java/src"):
-        shutil.copytree(pathlib.Path(TREE, "sdk", part), checkout / "sdk" / part)
-    for name, old, new, _ in BREAKS:
-        file = checkout / "sdk" / name
-        assert old in file.read_text("utf-8"), f"{name} no longer has {old!r}"
-        file.write_text(file.read_text("utf-8").replace(old, new, 1), "utf-8")
-    found = await breaks_of(checkout)
-    assert not [wanted for *_, wanted in BREAKS if wanted not in found], found
+@case(240)
+async def the_examples_of_the_release_pass_unchanged(run):
+    top = pathlib.Path(run.cluster().dir)
+    archive = subprocess.run(["git", "-C", TREE, "archive", TENTH, "examples"],
+                             capture_output=True, check=False)
+    if archive.returncode != 0:
+        raise Skip(f"the git history lacks {TENTH}")
+    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as tar:
+        tar.extractall(top)
+    (top / "sdk").symlink_to(f"{TREE}/sdk")
+    env = {"PATH": os.environ["PATH"], "HOME": top, "PYTHONPATH": f"{TREE}/sdk/python",
+           "GOCACHE": f"{TREE}/build/go-cache", "GOFLAGS": "-buildvcs=false", "GOPROXY": "off",
+           "PAYLEDGERD": os.path.abspath(run.binary("payledgerd")), **inherited()}
+    for name in ("marketplace", "recipes", "prepaid"):
+        await output(sys.executable, "-B", "-m", "unittest", f"test_{name}", env=env,
+                     cwd=top / "examples" / name)
+    for name in ("checkout", "cards"):
+        await output("go", "test", "-count=1", "-vet=off", "-short", env=env,
+                     cwd=top / "examples" / name)
