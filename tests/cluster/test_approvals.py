@@ -37,7 +37,7 @@ class Office:
                                          self.seller)
         await self.admin.call("rule.create", {
             "id": self.rule, "debit": self.seller, "currency": self.book.currency, "max": "100",
-            "need": 1, "approvers": [*self.approvers, self.clerk], **rule})
+            "per": "payment", "need": 1, "approvers": [*self.approvers, self.clerk], **rule})
         return self
 
     async def login(self, name, node=1):

@@ -107,9 +107,9 @@ async def a_retry_in_another_zone_gets_the_first_outcome(run):
     own.write_text(f"{head}id\n{row}{uid(9)}\n")
     batch, date = f"batch {named} --name march", "--effective-at 2025-03-09"
     singles = [f"pay bank customer:1 1.00 USD --id {uid(1)} {date}",
-               f"refund {uid(1)} 0.10 USD --id {uid(2)} {date}",
-               f"hold customer:1 bank 1.00 USD --id {uid(3)} {date}",
-               f"capture {uid(3)} 0.10 USD --keep --id {uid(4)} {date}"]
+               f"refund-amount {uid(1)} 0.10 USD --id {uid(2)} {date}",
+               f"reserve customer:1 bank 1.00 USD --id {uid(3)} {date}",
+               f"capture-amount {uid(3)} 0.10 USD --keep --id {uid(4)} {date}"]
     for line in (*singles, f"batch {own}"):
         tool(line)
     tool(batch, 1)
@@ -158,7 +158,7 @@ async def an_accountant_closes_and_learns_of_pending_payments(run):
     tool(f"period zone {NEW_YORK}")
     tool("rule create cap --debit customer:1 --max '9.00 USD' --per total --restores-unapproved")
     await pending_bonus(client)
-    for name, accounts in (("cpa", ["*"]), ("blind", None)):
+    for name, accounts in (("cpa", ["*"]), ("blind", ["blind"])):
         await client.settled("user.create",
                              user_params(name, role="read", accounts=accounts, may=["period"]))
     await cluster.wait_equal()

@@ -135,7 +135,7 @@ async def each_sees_what_concerns_him(run):
                                                                         "anna")}
     keys["audit"] = new_user(cluster, "audit", "--role", "read", "--accounts", "*")
     keys["bot"] = give(cluster, "bot", "--id", "daily", *DAILY)["key"]
-    keys["till"] = give(cluster, "till", "--id", "take", "--debit", "customer:*")["key"]
+    keys["till"] = give(cluster, "till", "--id", "take", "--debit", "customer:*", *UNLIMITED)["key"]
     pay_tool(cluster, "call", "mandate.create", json.dumps(
         {"id": "past", "holder": "bot", "debit": "carol", "until": "2020-01-01T00:00:00Z"}))
     pay_tool(cluster, "rule", "create", "cap", "--debit", "customer:*", "--max", "9.00 EUR",
@@ -209,7 +209,8 @@ async def an_idle_ledger_knows_that_a_new_day_has_begun(run):
 async def a_second_clerk_does_not_pay_a_file_again(run):
     cluster = await run.started(nodes=1)
     town(cluster)
-    first, second = (give(cluster, clerk, "--debit", "carol")["key"] for clerk in ("a", "b"))
+    first, second = (give(cluster, clerk, "--debit", "carol", *UNLIMITED)["key"]
+                     for clerk in ("a", "b"))
     path = pathlib.Path(cluster.dir, "lines.csv")
     batch = ("batch", str(path), "--name", "december")
     path.write_text("debit,credit,amount,currency\ncarol,shop:1,5.00,EUR\n")

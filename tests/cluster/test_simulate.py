@@ -143,10 +143,10 @@ async def dry_run_exits_as_the_real_command_would(run):
             (DONE, ("pay", "carol", "shop", "2.50 EUR"), "carol shop 2.50 EUR 7.50 2.50"),
             (REFUSED, ("pay", "carol", "shop", "9.01 EUR"), "9.00 EUR"),
             (PENDING, ("pay", "bank", "shop", "50.01 EUR"), "would be pending: big: 0 of 1"),
-            (DONE, ("hold", "carol", "shop", "2.50 EUR"), "would be held"),
-            (DONE, ("capture", uid(2), "0.40 EUR"), "0.40 EUR 9.60 0.40"),
+            (DONE, ("reserve", "carol", "shop", "2.50 EUR"), "would be held"),
+            (DONE, ("capture-amount", uid(2), "0.40 EUR"), "0.40 EUR 9.60 0.40"),
             (DONE, ("release", uid(2)), "would be released"),
-            (DONE, ("refund", uid(1), "1.00 EUR"), "carol bank 1.00 EUR")):
+            (DONE, ("refund-amount", uid(1), "1.00 EUR"), "carol bank 1.00 EUR")):
         assert text in tool(status, *words, "--dry-run"), words
     assert "2 would be accepted" in batch(DONE, ["4.00", "5.00"], "--dry-run")
     assert "3 refused insufficient_funds" in batch(REFUSED, ["4.00", "6.00"], "--dry-run")

@@ -208,8 +208,7 @@ async def null_is_not_given(run):
     book = await Book.make(client)
     account = await book.customer(client)
     one = payment(book.bank, account, 1)
-    nulls = dict.fromkeys(("legs", "currency", "valid_until", "effective_at", "reference",
-                           "metadata"))
+    nulls = dict.fromkeys(("legs", "currency", "effective_at", "reference", "metadata"))
     await client.call("payment.create", {**one, **nulls})
     assert (await client.call("payment.create", one))["replayed"]
     got = await client.call("payment.get", {"id": one["id"], "min_seq": None, "stale": None})

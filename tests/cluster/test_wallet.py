@@ -127,9 +127,9 @@ async def the_command_line_has_all_options(run):
     late = cli.json("pay", cli.bank, alice, money(200), "--effective-at", "2025-12-31")["id"]
     assert "effective at: 2025-12-31T00:00:00 UTC" in cli.run("payment", "get", late).stdout
     hold = cli.json("reserve", alice, cli.bank, money(120))["id"]
-    for more in ((), ("--all-captures",), (money(5), "--all-captures")):
-        assert "has not been captured" in cli.run("refund-amount", hold, *more,
-                                                  status=REFUSED).stderr
+    for words in (("refund-all", hold), ("refund-all", hold, "--all-captures"),
+                  ("refund-amount", hold, money(5), "--all-captures")):
+        assert "has not been captured" in cli.run(*words, status=REFUSED).stderr
     cli.run("capture-amount", hold, money(70), "--keep")
     cli.run("capture-amount", hold, money(30))
     assert " 50.00 " in cli.run("rule", "list", "--account", alice).stdout
