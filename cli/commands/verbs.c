@@ -388,7 +388,8 @@ static const struct verb verbs[] = {
     {"erase", "--account PATTERN | --payment PAYMENT | --seq SEQ [--to DATE]",
      "erase metadata permanently",
      "Requires an administrator. --to alone selects all records up to that point. Exits with\n"
-     "status 1 if a record is not erasable. See docs/guides/personal-data.md.\n",
+     "status 1 if a record is not erasable, or if a related one keeps its metadata.\n"
+     "See docs/guides/personal-data.md.\n",
      erase_options, 0, 0, erase_run},
     {"totals", "[--prefix TEXT] [--at DATE]", "show the sums of all accounts, by currency", "",
      totals_options, 0, 0, totals_run},
