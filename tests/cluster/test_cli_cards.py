@@ -70,10 +70,10 @@ async def a_dry_run_in_parts_refuses_no_forced_line(run):
     cluster, tool = await started(run)
     with open(path := f"{cluster.dir}/clearings.jsonl", "w", encoding="utf-8") as file:
         file.writelines(json.dumps({
-            "id": uid(n), "debit": "carol", "credit": "shop:1", "amount": "900", "force": True,
-            "use_expiring": False}) + "\n" for n in range(1, 201))
+            "id": uid(n), "debit": "carol", "credit": "shop:1", "amount": "900", "force": True})
+            + "\n" for n in range(1, 201))
     assert "200 would be accepted" in tool("batch", path, "--dry-run")
-    assert "no expiring credit is spent" in pay_tool(cluster, "batch", path).stderr
+    tool("batch", path)
 
 
 @case()

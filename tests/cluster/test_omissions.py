@@ -187,6 +187,8 @@ async def missing_states_the_defaults_of_old_records(run):
         found = node.missing()
         lines = re.findall(r'{"method".*', found.stdout + found.stderr)
         assert found.returncode == DONE and len(lines) == len(OMITTED), found
+        for line, (_, _, defaults) in zip(lines, OMITTED):
+            assert defaults.keys() & {"role", "per", "need"} <= json.loads(line)["params"].keys()
         for _ in range(2):
             node.tool("call", "--file", "-", lines=lines)
         assert [one["role"] for one in (await node.call("user.list"))["users"]] == ["pay", "pay"]
