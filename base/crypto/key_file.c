@@ -3,13 +3,19 @@
 
 #include "base/check.h"
 
+#include <ctype.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+/* The random end of a file's name, which tells clusters with the same name apart. */
+enum { NAME_DIGITS = 8 };
 
 static enum status fail(const char *path, const char *why, char *error, size_t error_size)
 {
@@ -102,28 +108,85 @@ static bool folders_make(const char *path)
     return true;
 }
 
-enum status own_key_keep(const struct own_key *key, char *error, size_t error_size)
+/* Sets key->path to the start of the names of a cluster's files. Returns its size, or 0. */
+static size_t prefix_set(struct own_key *key, const char *usual, struct text cluster)
 {
-    assert(key->text[0] != '\0');
-    if (key->path[0] == '\0') {
-        return fail("HOME", "is not set: cannot locate the API key file", error, error_size);
+    const int size =
+        snprintf(key->path, sizeof key->path, "%s-%.*s-", usual, (int)cluster.size, cluster.data);
+    if (usual[0] == '\0' || size < 0 || (size_t)size + NAME_DIGITS >= sizeof key->path) {
+        return 0;
     }
-    if (!folders_make(key->path)) {
-        return fail(key->path, strerror(errno), error, error_size);
+    for (char *at = key->path + strlen(usual); *at != '\0'; at++) {
+        *at = isalnum((uint8_t)*at) ? *at : '-';
     }
-    const int fd = open(key->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    return (size_t)size;
+}
+
+/* Makes the name of a file durable. False with errno. */
+static bool folder_sync(const char *path)
+{
+    char copy[PATH_BYTES_MAX];
+    (void)snprintf(copy, sizeof copy, "%s", path);
+    const int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool synced = fd >= 0 && (fsync(fd) == 0 || errno == EINVAL);
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return synced;
+}
+
+enum status own_key_make(struct own_key *key, const char *usual, struct text cluster, char *error,
+                         size_t error_size)
+{
+    uint32_t number = 0;
+    *key = (struct own_key){.of_file = true};
+    const size_t size = prefix_set(key, usual, cluster);
+    if (size == 0) {
+        return fail("HOME", "is not set, or too long: cannot save an API key", error, error_size);
+    }
+    random_bytes(&number, sizeof number);
+    (void)snprintf(key->path + size, NAME_DIGITS + 1, "%08x", number);
+    const int fd = folders_make(key->path)
+                       ? open(key->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR)
+                       : -1;
     if (fd < 0) {
         return fail(key->path, strerror(errno), error, error_size);
     }
-    char line[LOGIN_KEY_TEXT_BYTES + 1];
-    (void)snprintf(line, sizeof line, "%s\n", key->text);
-    const bool written = write(fd, line, strlen(line)) == (ssize_t)strlen(line) && fsync(fd) == 0;
+    key_draw(key->text);
+    const bool written = dprintf(fd, "%s\n", key->text) == LOGIN_KEY_BYTES + 1 && fsync(fd) == 0 &&
+                         folder_sync(key->path);
     const int reason = errno;
-    explicit_bzero(line, sizeof line);
     (void)close(fd);
     if (!written) {
         (void)unlink(key->path);
         return fail(key->path, strerror(reason), error, error_size);
     }
     return STATUS_OK;
+}
+
+bool own_key_search(struct own_key *key, const char *usual, struct text cluster,
+                    bool (*fits)(void *data), void *data)
+{
+    char error[PATH_BYTES_MAX + 128];
+    char folder[PATH_BYTES_MAX];
+    const size_t size = prefix_set(key, usual, cluster);
+    (void)snprintf(folder, sizeof folder, "%s", usual);
+    DIR *files = size > 0 ? opendir(dirname(folder)) : NULL;
+    if (files == NULL) {
+        return false;
+    }
+    char *name = strrchr(key->path, '/') + 1;
+    const size_t shared = (size_t)(key->path + size - name);
+    bool found = false;
+    for (const struct dirent *file; !found && (file = readdir(files)) != NULL;) {
+        if (strncmp(file->d_name, name, shared) == 0 &&
+            strlen(file->d_name) == shared + NAME_DIGITS) {
+            memcpy(name, file->d_name, shared + NAME_DIGITS + 1);
+            key->text[0] = '\0';
+            found = file_read(key, error, sizeof error) == STATUS_OK && key->text[0] != '\0' &&
+                    fits(data);
+        }
+    }
+    (void)closedir(files);
+    return found;
 }

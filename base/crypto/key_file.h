@@ -21,9 +21,17 @@ struct own_key {
 enum status MUST_CHECK own_key_find(struct own_key *key, char *error, size_t error_size);
 
 /*
- * Writes key->text to key->path, for its owner alone, and makes the folders. STATUS_IO with a
- * sentence, also where there is a file already.
+ * Generates a key, and saves it durably in a new file USUAL-CLUSTER-RANDOM that only its owner can
+ * read. `usual` is the path that own_key_find reads. STATUS_IO with a sentence.
  */
-enum status MUST_CHECK own_key_keep(const struct own_key *key, char *error, size_t error_size);
+enum status MUST_CHECK own_key_make(struct own_key *key, const char *usual, struct text cluster,
+                                    char *error, size_t error_size);
+
+/*
+ * Reads into *key each key that own_key_make has saved under this cluster name, until `fits`
+ * returns true. Other clusters can have the same name, so `fits` must not send the key.
+ */
+bool own_key_search(struct own_key *key, const char *usual, struct text cluster,
+                    bool (*fits)(void *data), void *data);
 
 #endif

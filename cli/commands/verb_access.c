@@ -1,12 +1,13 @@
 /*
- * access close, access open, whoami. Whoever closes a cluster must not lock himself out: his key is
- * on disk before anything is sent, and the cluster takes the word of nobody who has not logged in
- * with it.
+ * access close, access open, whoami. The first administrator of a cluster always gets a new key,
+ * which is in a file of its own before the cluster hears of it. No such file is ever replaced, so
+ * a run that is interrupted, or that races with another, cannot lock its user out.
  */
 #include "base/check.h"
 #include "base/crypto/key.h"
 #include "cli/commands/verbs.h"
 
+#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -19,65 +20,121 @@ static enum client_exit access_set(struct console *console, bool closed, enum ca
     return console_send(console, "access.set", sent, reply);
 }
 
-/* The first administrator, made while nobody needs a key. */
-static enum client_exit admin_make(struct console *console, const char *id, bool drawn)
+/* A request to create the first administrator with the key in console->own_key. */
+struct first_admin {
+    struct console *console;
+    const char *id;
+    enum client_exit end;
+    enum call_end sent;
+    struct reply reply;
+};
+
+/* Sends only the key's fingerprint. Returns false if the user exists with another key. */
+static bool admin_create(void *data)
 {
+    struct first_admin *admin = data;
     struct digest digest;
     char fingerprint[DIGEST_HEX_BYTES];
-    struct reply reply;
-    const bool good = key_fingerprint(text_of(console->own_key.text), &digest);
+    const bool good = key_fingerprint(text_of(admin->console->own_key.text), &digest);
     assert(good);
     digest_format(&digest, fingerprint);
-    struct json_writer writer = console_params(console);
-    json_field_string(&writer, "id", id);
+    struct json_writer writer = console_params(admin->console);
+    json_field_string(&writer, "id", admin->id);
     json_field_string(&writer, "role", "admin");
     json_field_string(&writer, "fingerprint", fingerprint);
     json_object_close(&writer);
-    console_use_key(console, NULL);
-    enum call_end sent = CALL_REFUSED;
-    enum client_exit end = console_send(console, "user.create", &sent, &reply);
-    if (drawn && end == CLIENT_DONE && sent == CALL_REFUSED) {
-        /* Nobody will ever have it, and it would stand where a good one belongs. */
-        console->own_key.of_file = unlink(console->own_key.path) != 0;
-    }
-    end = end == CLIENT_DONE ? console_end(console, sent, &reply) : end;
-    if (!drawn && end == CLIENT_DONE) {
-        (void)fprintf(console->errors,
-                      "note: no new API key was generated: the key in %s, which another cluster "
-                      "may also use, now belongs to %s. To use a separate key: payledger key "
-                      "create %s, then key end %s 1\n",
-                      console->own_key.of_file ? console->own_key.path : "PAYLEDGER_KEY", id, id,
-                      id);
-    }
-    if (end == CLIENT_REFUSED && text_equal(reply.code, TEXT("already_exists"))) {
-        (void)fprintf(console->errors,
-                      "%s already exists with a different API key: use that key, or choose another "
-                      "administrator name with payledger access close NAME\n",
-                      id);
-    }
-    console_use_key(console, console->own_key.text);
-    return end;
+    admin->end = console_send(admin->console, "user.create", &admin->sent, &admin->reply);
+    return admin->end != CLIENT_DONE || admin->sent != CALL_REFUSED ||
+           !text_equal(admin->reply.code, TEXT("already_exists"));
 }
 
-/* *drawn: there was none, and it is in its file now. */
-static enum client_exit key_have(struct console *console, bool *drawn)
+/* Creates the administrator with a new key, or finds the key with which an earlier run did. */
+static enum client_exit admin_make(struct console *console, const char *usual, struct text cluster)
 {
     struct own_key *key = &console->own_key;
     char error[PATH_BYTES_MAX + 128];
+    if (own_key_make(key, usual, cluster, error, sizeof(error)) != STATUS_OK) {
+        return console_fail(console, "%s", error);
+    }
+    struct first_admin admin = {
+        .console = console, .id = console->args.words_count > 0 ? console->args.words[0] : "admin"};
+    const bool answered = admin_create(&admin);
+    if (admin.sent == CALL_REFUSED || admin.sent == CALL_UNREACHABLE) {
+        (void)unlink(key->path); /* the cluster has certainly not taken it */
+    }
+    if (!answered && !own_key_search(key, usual, cluster, admin_create, &admin)) {
+        (void)console_fail(console,
+                           "%s already exists with a different API key: put that key in "
+                           "PAYLEDGER_KEY, or choose another name with payledger access close NAME",
+                           admin.id);
+        return CLIENT_REFUSED;
+    }
+    return admin.end == CLIENT_DONE ? console_end(console, admin.sent, &admin.reply) : admin.end;
+}
+
+/* Leaves the key of the cluster's first administrator in console->own_key, and uses it. */
+static enum client_exit key_obtain(struct console *console)
+{
+    struct own_key *key = &console->own_key;
+    char usual[PATH_BYTES_MAX];
+    char cluster[CLUSTER_NAME_BYTES_MAX + 1];
+    struct reply reply;
+    memcpy(usual, key->path, sizeof(usual));
+    console_use_key(console, NULL);
+    struct json_writer writer = console_params(console);
+    json_object_close(&writer);
+    enum client_exit end = console_call(console, "cluster.status", &reply);
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    const struct text name = member_text(reply.result, "cluster");
+    (void)snprintf(cluster, sizeof(cluster), "%.*s", (int)name.size, name.data);
+    end = admin_make(console, usual, text_of(cluster));
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    /* The first key becomes the default. An address does not prove which cluster is behind it, so
+     * only the user can choose one of the later keys. */
+    if (link(key->path, usual) == 0) {
+        memcpy(key->path, usual, sizeof(usual));
+    } else {
+        (void)fprintf(console->errors,
+                      "this cluster has its own API key, which cannot be stored in %s (%s). Before "
+                      "the next command for this cluster, run:\n"
+                      "export PAYLEDGER_KEY=$(cat '%s')\n",
+                      usual, strerror(errno), key->path);
+    }
+    console_use_key(console, key->text);
+    return CLIENT_DONE;
+}
+
+/* Sends access.set with the user's key, or with a new one if the cluster does not know that. */
+static enum client_exit close_send(struct console *console, struct reply *reply)
+{
+    const struct own_key *key = &console->own_key;
+    enum call_end sent = CALL_REFUSED;
     enum client_exit end = console_own_key(console);
     if (end == CLIENT_DONE && key->of_file && console_in_clear(console)) {
         return console_fail(console, KEY_WITHHELD, key->path);
     }
-    if (end != CLIENT_DONE || key->text[0] != '\0') {
-        return end;
+    if (end == CLIENT_DONE && key->text[0] != '\0') {
+        console_use_key(console, key->text);
+        end = access_set(console, true, &sent, reply);
+        if (end != CLIENT_DONE || sent != CALL_REFUSED ||
+            !text_equal(reply->code, TEXT("key_unknown"))) {
+            return end == CLIENT_DONE ? console_end(console, sent, reply) : end;
+        }
+        if (!key->of_file) {
+            (void)console_fail(console,
+                               "the cluster does not know the API key in PAYLEDGER_KEY, which may "
+                               "be another cluster's. Unset it to get a new key, or first run "
+                               "payledger user create admin --role admin --fingerprint SHA256");
+            return CLIENT_REFUSED;
+        }
     }
-    key_draw(key->text);
-    if (own_key_keep(key, error, sizeof(error)) != STATUS_OK) {
-        return console_fail(console, "%s", error);
-    }
-    key->of_file = true;
-    *drawn = true;
-    return CLIENT_DONE;
+    end = end == CLIENT_DONE ? key_obtain(console) : end;
+    end = end == CLIENT_DONE ? access_set(console, true, &sent, reply) : end;
+    return end == CLIENT_DONE ? console_end(console, sent, reply) : end;
 }
 
 static void ids_print(struct console *console, const struct value *ids)
@@ -90,21 +147,8 @@ static void ids_print(struct console *console, const struct value *ids)
 
 enum client_exit access_close_run(struct console *console)
 {
-    const bool named = console->args.words_count > 0;
-    bool drawn = false;
-    enum client_exit end = key_have(console, &drawn);
-    if (end != CLIENT_DONE) {
-        return end;
-    }
-    console_use_key(console, console->own_key.text);
-    struct reply reply;
-    enum call_end sent = CALL_REFUSED;
-    end = access_set(console, true, &sent, &reply);
-    if (end == CLIENT_DONE && sent == CALL_REFUSED && text_equal(reply.code, TEXT("key_unknown"))) {
-        end = admin_make(console, named ? console->args.words[0] : "admin", drawn);
-        end = end == CLIENT_DONE ? access_set(console, true, &sent, &reply) : end;
-    }
-    end = end == CLIENT_DONE ? console_end(console, sent, &reply) : end;
+    struct reply reply = {.result = NULL};
+    const enum client_exit end = close_send(console, &reply);
     if (end == CLIENT_REFUSED && text_equal(reply.code, TEXT("not_allowed")) &&
         !console->own_key.of_file) {
         (void)fprintf(

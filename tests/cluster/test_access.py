@@ -143,7 +143,7 @@ async def an_ended_key_is_refused_at_each_node_at_once(run):
     admin = await run.client(cluster, 2)
     for turn in range(run.rounds(5, 50)):
         user = f"app{turn}"
-        key = new_user(cluster, user, "--accounts", f"{account},{book.bank}")
+        key = new_user(cluster, user, "--role", "pay", "--accounts", f"{account},{book.bank}")
         open_ones = [await Client.open(cluster.url(number).replace(cluster.key, key))
                      for number in cluster.nodes]
         for client in open_ones:
@@ -188,7 +188,7 @@ async def no_key_is_on_a_disk(run):
     """Nor in a log: not of those that were made, and not of those that were tried."""
     cluster = await run.started()
     close(cluster)
-    keys = [cluster.key, new_user(cluster, "app"), "plk1_" + "C" * 43]
+    keys = [cluster.key, new_user(cluster, "app", "--role", "pay"), "plk1_" + "C" * 43]
     for key in keys:
         await posted_code(cluster, 2, key)
         with contextlib.suppress(*CONNECT_ERRORS):
@@ -196,7 +196,7 @@ async def no_key_is_on_a_disk(run):
     cluster.kill(*cluster.nodes)
     for folder, _, files in os.walk(cluster.dir):
         for name in files:
-            if os.path.join(folder, name) == os.path.join(cluster.dir, KEY_FILE):
+            if os.path.join(folder, name).startswith(os.path.join(cluster.dir, KEY_FILE)):
                 continue
             with open(os.path.join(folder, name), "rb") as file:
                 data = file.read()
@@ -254,7 +254,7 @@ async def the_configuration_is_the_way_back_in(run):
 async def keys_survive_all_nodes(run):
     cluster = await run.started()
     close(cluster)
-    key = new_user(cluster, "app", "--accounts", "*")
+    key = new_user(cluster, "app", "--role", "pay", "--accounts", "*")
     cluster.kill(*cluster.nodes)
     cluster.start()
     await cluster.wait_leader()
@@ -292,15 +292,17 @@ async def who_has_a_key_is_told_what_it_is(run):
     with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as file:
         file.write("plk1_" + "A" * 43)
     assert "key_unknown" in pay_tool(cluster, "whoami", status=REFUSED).stderr
-    assert "no new API key" in pay_tool(cluster, "access", "close").stderr
+    os.remove(path)
+    close(cluster)
     assert pay_tool(cluster, "whoami").stdout == f"admin (admin), by key 1, in {path}\n"
-    new_user(cluster, "app")
+    new_user(cluster, "app", "--role", "pay")
     app = {"PAYLEDGER_KEY": pay_tool(cluster, "key", "create", "app", "--for", "1h").stdout.strip()}
     assert pay_tool(cluster, "whoami", env=app).stdout == "app (pay), by key 2, in PAYLEDGER_KEY\n"
     assert "1,2 (until 2" in pay_tool(cluster, "user", "list").stdout
-    assert "key.create" in pay_tool(cluster, "user", "create", "app", status=REFUSED).stderr
+    assert "key.create" in pay_tool(cluster, "user", "create", "app", "--role", "pay",
+                                    status=REFUSED).stderr
     assert "unset it" in pay_tool(cluster, "access", "close", env=app, status=REFUSED).stderr
     # Who comes too late to close keeps no key that nobody knows.
     home = os.path.join(cluster.dir, "other")
     done = pay_tool(cluster, "access", "close", env={"HOME": home}, status=REFUSED)
-    assert "is required" in done.stderr and not os.path.exists(os.path.join(home, KEY_FILE)), done
+    assert "is required" in done.stderr and not os.path.exists(home), done

@@ -26,23 +26,35 @@ static int tear_down(void **state)
     return 0;
 }
 
+static struct own_key found;
+
+static bool is_wanted(void *wanted)
+{
+    return strcmp(found.text, wanted) == 0;
+}
+
 static void test_what_is_kept_is_found_again(void **state)
 {
     (void)state;
-    struct own_key key;
-    struct own_key again;
-    check_ok(own_key_find(&key, error, sizeof error));
-    assert_string_equal(key.text, "");
-    key_draw(key.text);
-    check_ok(own_key_keep(&key, error, sizeof error));
-    check_ok(own_key_find(&again, error, sizeof error));
-    assert_string_equal(again.text, key.text);
-    assert_true(again.of_file);
-    /* Never over another one. */
-    check_status(own_key_keep(&key, error, sizeof error), STATUS_IO);
-    struct stat about;
-    assert_int_equal(stat(key.path, &about), 0);
-    assert_int_equal(about.st_mode & 0777, 0600);
+    struct own_key usual;
+    struct own_key keys[2];
+    check_ok(own_key_find(&usual, error, sizeof error));
+    assert_string_equal(usual.text, "");
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
+        check_ok(own_key_make(&keys[i], usual.path, TEXT("../a b"), error, sizeof error));
+        assert_non_null(strstr(keys[i].path, "/payledger/key----a-b-"));
+    }
+    assert_string_not_equal(keys[0].text, keys[1].text);
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
+        assert_false(own_key_search(&found, usual.path, TEXT("../a"), is_wanted, keys[i].text));
+        assert_true(own_key_search(&found, usual.path, TEXT("../a b"), is_wanted, keys[i].text));
+        assert_string_equal(found.path, keys[i].path);
+    }
+    check_status(own_key_make(&found, "", TEXT("a"), error, sizeof error), STATUS_IO);
+    assert_int_equal(link(keys[0].path, usual.path), 0);
+    check_ok(own_key_find(&usual, error, sizeof error));
+    assert_string_equal(usual.text, keys[0].text);
+    assert_true(usual.of_file);
 }
 
 static void test_a_file_that_others_may_read_is_refused(void **state)
