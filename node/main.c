@@ -441,8 +441,7 @@ static enum exit_status config_use(const struct verb *verb, struct invocation *i
     if (survivor_needs_import(config, verb->run == check, args_has(&invocation->args, "--full"))) {
         return verb->run == test ? EXIT_CONFIG : EXIT_DATA;
     }
-    preflight_lmdb(config, verb->name);
-    if (!preflight_file_system(config, verb->name)) {
+    if (!preflight_lmdb(config, verb->name) || !preflight_file_system(config, verb->name)) {
         return EXIT_CONFIG;
     }
     const bool needs_own_data = verb->run != format && verb->run != join && verb->run != check;

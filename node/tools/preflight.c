@@ -16,6 +16,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define LMDB_REMEDY LEDGER_LMDB_REMEDY " (docs/operations/install.md#supported-systems)"
+
 /* The directory itself, or the nearest one above it that is there. False with errno. */
 static bool may_be_written(const char *data)
 {
@@ -148,12 +150,20 @@ bool preflight_file_system(const struct config *config, const char *verb)
     return result != FILE_SYSTEM_LACKING;
 }
 
-void preflight_lmdb(const struct config *config, const char *verb)
+bool preflight_lmdb(const struct config *config, const char *verb)
 {
     char path[PATH_BYTES_MAX + sizeof("/ledger")];
     (void)snprintf(path, sizeof(path), "%s/ledger", config->data);
-    if ((strcmp(verb, "start") == 0 || strcmp(verb, "test") == 0) &&
-        ledger_lmdb_is_outdated(path)) {
-        log_warn("ledger", LEDGER_LMDB_REMEDY " (docs/operations/install.md#supported-systems)");
+    const bool formats = strcmp(verb, "format") == 0;
+    const bool warns = strcmp(verb, "start") == 0 || strcmp(verb, "test") == 0 ||
+                       strcmp(verb, "join") == 0 || strcmp(verb, "restore") == 0;
+    if (!(formats || warns) || !ledger_lmdb_is_outdated(path)) {
+        return true;
     }
+    if (formats) {
+        (void)fprintf(stderr, "payledgerd: cannot format: " LMDB_REMEDY "\n");
+        return false;
+    }
+    log_warn("ledger", LMDB_REMEDY);
+    return true;
 }

@@ -13,7 +13,8 @@ enum exit_status preflight_run(const struct config *config);
  * what it needs? Prints why not, and warns of one in memory. True for all other commands. */
 bool preflight_file_system(const struct config *config, const char *verb);
 
-/* Before a test or a start: warns if the system's LMDB is too old for its page size. */
-void preflight_lmdb(const struct config *config, const char *verb);
+/* If the system's LMDB is too old for its page size, `format` fails: false, after a message. The
+ * commands that test, start or repair a node only warn, because its cluster already exists. */
+bool preflight_lmdb(const struct config *config, const char *verb);
 
 #endif

@@ -1,4 +1,5 @@
 """Libraries that are loaded into a node before its own, to give it a fault."""
+import ctypes
 import os
 import subprocess
 
@@ -12,3 +13,10 @@ def preloaded(run, cluster, source):
     subprocess.run([compiler, "-shared", "-fPIC", "-O1", "-o", library, os.path.join(TREE, source),
                     "-ldl"], check=True)
     return library
+
+
+def lmdb_is_old():
+    """Whether this system's LMDB fails with large_pages.c."""
+    version = [ctypes.c_int() for _ in range(3)]
+    ctypes.CDLL("liblmdb.so.0").mdb_version(*map(ctypes.byref, version))
+    return [one.value for one in version] < [0, 9, 30]

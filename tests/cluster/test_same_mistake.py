@@ -1,5 +1,4 @@
 """A wrong file or library on every machine is named, and does not stop a running cluster."""
-import ctypes
 import itertools
 import re
 import shlex
@@ -16,7 +15,7 @@ from exit_statuses import CONFIG_STATUS
 from harness import case
 from health import problems, reload, shown
 from own_ca import CA, NODE, append, both_reject, issue, tested
-from preload import preloaded
+from preload import lmdb_is_old, preloaded
 
 MISMATCH = "the key does not match the certificate"
 CURVE = "EC -pkeyopt ec_paramgen_curve:"
@@ -221,9 +220,7 @@ async def a_truncated_time_zone_closes_no_period(run):
 
 @case(90, sanitized=False)
 async def an_lmdb_that_cannot_split_large_pages_is_named(run):
-    version = [ctypes.c_int() for _ in range(3)]
-    ctypes.CDLL("liblmdb.so.0").mdb_version(*map(ctypes.byref, version))
-    is_old, remedy = [one.value for one in version] < [0, 9, 30], "upgrade LMDB to 0.9.30"
+    is_old, remedy = lmdb_is_old(), "upgrade LMDB to 0.9.30"
     cluster = run.cluster(nodes=1)
     cluster.format()
     env = {"LD_PRELOAD": preloaded(run, cluster, "tests/cluster/large_pages.c")}
