@@ -16,12 +16,13 @@ def pay(when, number, debit, credit, amount, **more):
     return line(when, "payment.create", payment(debit, credit, amount, id=uid(number), **more))
 
 
-def imported(cluster, lines, balances=None, to="backup", **options):
+def imported(cluster, lines, balances=None, *arguments, to="backup", **options):
     text = lines if isinstance(lines, bytes) else "\n".join(lines).encode()
     pathlib.Path(cluster.dir, "history.jsonl").write_bytes(text)
     pathlib.Path(cluster.dir, "balances.csv").write_text(balances or "", encoding="utf-8")
     expect = () if balances is None else ("--expect", "balances.csv")
-    return cluster.daemon("import", "--from", "history.jsonl", "--to", to, *expect, **options)
+    return cluster.daemon("import", "--from", "history.jsonl", "--to", to, *expect, *arguments,
+                          **options)
 
 
 async def restored(run, cluster):

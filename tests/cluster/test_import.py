@@ -34,14 +34,16 @@ BALANCES = "id,posted\nbank,10000\nann,7501\nshop,2499\n"
 @case(60)
 async def a_history_keeps_its_dates_ids_and_holds(run):
     cluster = prepared(run, nodes=1)
-    done = imported(cluster, HISTORY, BALANCES, check=True)
-    assert done.stderr.count("\n") == 1 and "without --salt" in done.stderr, done
-    assert "3 accounts and 4 payments" in done.stdout, done
+    pathlib.Path(cluster.dir, "salt").write_text("0123456789abcdef")
+    salt = "--salt", "salt"
+    done = imported(cluster, HISTORY, BALANCES, *salt, check=True)
+    assert done.stderr == "" and "3 accounts and 4 payments" in done.stdout, done
     windows = b"\xef\xbb\xbf" + "\r\n\r\n".join(HISTORY).encode() + b"\r\n"
     spreadsheet = ('\ufeffsep=;\r\nTrial balance\r\n\r\nName;Posted;ID\r\n"a;b";100,0;bank\r\n'
                    ';;\r\n;"75.01"; ann\r\n;2499;shop')
-    again = imported(cluster, windows, spreadsheet, to="new/again/", check=True)
-    piped = cluster.daemon("import", "--from", "-", "--to", "piped", stdin="\n".join(HISTORY))
+    again = imported(cluster, windows, spreadsheet, *salt, to="new/again/", check=True)
+    piped = cluster.daemon("import", "--from", "-", "--to", "piped", *salt,
+                           stdin="\n".join(HISTORY))
     assert where(done.stdout) == where(again.stdout) == where(piped.stdout)
     assert "never overwrites" in imported(cluster, START).stderr
     assert where(Backup(cluster).check("--full").stdout) == where(done.stdout)
@@ -58,6 +60,14 @@ async def a_history_keeps_its_dates_ids_and_holds(run):
     assert (retry["replayed"], retry["term"]) == (True, 1) and retry["time"] < "2024-02", retry
     refund = await client.call("payment.create", {"id": uid(5), "refund": uid(3), "amount": "9"})
     assert refund["status"] == "posted" and refund["time"] > "2025", refund
+
+
+@case(60)
+async def the_default_salt_differs_for_each_import(run):
+    """Otherwise anyone could compute the salt, and test a guess against an erased record's hash."""
+    cluster = prepared(run, nodes=1)
+    runs = [imported(cluster, START, to=to, check=True) for to in ("one", "two")]
+    assert where(runs[0].stdout) != where(runs[1].stdout) and runs[0].stderr == "", runs
 
 
 def batch(mode, *items):
@@ -153,16 +163,13 @@ async def a_line_never_moves_into_another_day_unnoticed(run):
     def many(when, count, to):
         lines = [pay(when, 10 + number, "bank", "ann", 1) for number in range(count)]
         return imported(cluster, [*START, *lines], to=to)
-    for zone in ("Z", "+02:00", "-03:30"):
-        done = many(f"2024-03-31T23:59:59.999999{zone}", 1500, "late")
+    for hour, zone in ((23, "Z"), (23, "+02:00"), (23, "-03:30"), (21, "Z")):  # or in Berlin
+        done = many(f"2024-03-31T{hour}:59:59.999999{zone}", 1500, "late")
         assert done.returncode == DATA_STATUS and "line 1006: time: " in done.stderr, done
         assert "next day" in done.stderr and not os.path.exists(f"{cluster.dir}/late"), done
     done = many("2024-03-31T23:59:59.999999Z", 1000, "fits")
-    assert done.stderr.count("warning") == done.stderr.count("--salt"), done
+    assert done.stderr == "", done
     assert "time 2024-03-31T23:59:59.999999999Z" in done.stdout, done
-    done = many("2024-03-31T21:59:59.999999Z", 1500, "berlin")
-    assert done.returncode == 0 and done.stderr.count("warning") == 2, done  # one about --salt
-    assert "line 1006 moves to 2024-03-31T22:00:00" in done.stderr, done
 
 
 @case(60)
@@ -197,6 +204,26 @@ async def expected_balances_are_read_first_and_as_batch_reads_them(run):
         assert done.returncode == DATA_STATUS and fault in done.stderr, done
 
 
+@case(60)
+async def expected_balances_must_agree_on_the_decimal_mark(run):
+    cluster = prepared(run, nodes=1)
+    history = [line("2024-01-01", "currency.create", {"code": "KWD", "scale": 3}),
+               *(line("2024-01-01", "account.open", {"id": name, "currency": "KWD",
+                                                     "overdraft": "unlimited"}) for name in "abc"),
+               pay("2024-02-01", 1, "c", "a", 1500), pay("2024-02-01", 2, "c", "b", 1250750)]
+    for a, b in (("1,500", "1,250.750"), ("1,500 KWD", "1250.75"), ("1.500", "1.250,750"),
+                 ("1,500", "KWD 1,250,750"), ("1,500", "-1.250")):
+        for rows, lines in (((f"a;{a}", f"b;{b}"), (2, 3)), ((f"b;{b}", f"a;{a}"), (3, 2))):
+            done = imported(cluster, history, "\n".join(("id;posted", *rows, "c;-1252250")))
+            assert done.returncode == DATA_STATUS and not os.path.exists(Backup(cluster).dir), done
+            assert f'line {lines[0]}: posted "{a}"' in done.stderr, done
+            assert f'line {lines[1]} has "{b}"' in done.stderr, done
+    for number, (a, b) in enumerate((("1,500", "1.250,750"), ("1.500", "1,250.750"),
+                                     ("1,5", "1,250.750"), ("1,500", "1250750"))):
+        imported(cluster, history, f"id;posted\na;{a}\nb;{b}\nc;-1252250", to=f"fine{number}",
+                 check=True)
+
+
 def on_terminal(cluster, *arguments):
     """What the command draws on a terminal as its standard error."""
     ours, theirs = pty.openpty()
@@ -216,10 +243,8 @@ async def long_commands_show_progress_on_a_terminal(run):
     cluster = prepared(run, nodes=1)
     node = ("--config", cluster.config, "--node", "1")
     pathlib.Path(cluster.dir, "history.jsonl").write_text("\n".join(HISTORY))
-    pathlib.Path(cluster.dir, "salt").write_text("0123456789abcdef" * 4)
     for arguments, labels in (
-            (("import", "--from", "history.jsonl", "--to", "b", "--salt", "salt"),
-             ("importing: ", "writing the")),
+            (("import", "--from", "history.jsonl", "--to", "b"), ("importing: ", "writing the")),
             (("check", "--from", "b"), ("checking the backup: ",)),
             (("restore", *node, "--from", "b"), ("rebuilding the ledger: ",)),
             (("check", *node, "--full"), ("checking the ledger: ", "rebuilding the ledger: ")),

@@ -36,11 +36,9 @@ struct import {
     int lock_fd;
     struct ledger *ledger;
     uint64_t epoch;
-    struct digest secret; /* of the file in --salt, or zeros */
-    bool has_salted;
+    struct digest secret; /* of the file in --salt, or random */
     struct buffer form;
-    int64_t expiry_ns;   /* of the next hold; INT64_MAX: there is none */
-    int64_t warned_step; /* the latest ZONE_STEP_NS that a line was reported to move into */
+    int64_t expiry_ns; /* of the next hold; INT64_MAX: there is none */
     enum exit_status status;
 };
 
@@ -77,7 +75,7 @@ static bool secret_read(struct import *import, const char *path)
     return true;
 }
 
-/* Salts derive from this id and the seq, so equal histories give equal digests. */
+/* Salts derive from this id and the seq, so --salt makes the digest repeatable. */
 static void entry_id_derive(void *data, struct uuid *id)
 {
     const struct import *import = data;
@@ -212,7 +210,7 @@ static bool outcomes_judge(struct input *at, const struct ledger_request *reques
 /* Every time zone starts its days at a multiple of this. */
 #define ZONE_STEP_NS (INT64_C(15) * 60 * 1000000000)
 
-/* Lines with one time are stored 1 ns apart. That must not change the day of any unnoticed. */
+/* Lines with one time are stored 1 ns apart. That must not change the day of any, in any zone. */
 static bool day_kept(struct import *import, const struct parsed_line *line)
 {
     const int64_t stored_ns = ledger_position(import->ledger).time_ns;
@@ -221,22 +219,11 @@ static bool day_kept(struct import *import, const struct parsed_line *line)
     }
     char stored[TIME_TEXT_BYTES];
     time_format(stored_ns, stored);
-    if (stored_ns >= line->day_end_ns) {
-        return input_fail(&import->executed,
-                          "time: lines are stored at least 1 ns apart, so this one would move to "
-                          "%s, in the next day. Give the day's last lines an earlier time, such "
-                          "as 23:59:59",
-                          stored);
-    }
-    if (import->warned_step != stored_ns / ZONE_STEP_NS) {
-        import->warned_step = stored_ns / ZONE_STEP_NS;
-        progress_clear(&import->executed.progress);
-        (void)fprintf(stderr,
-                      "payledgerd: warning: %s: line %llu moves to %s, because lines are stored at "
-                      "least 1 ns apart. In some time zones, that is the next day\n",
-                      import->executed.path, (unsigned long long)line->number, stored);
-    }
-    return true;
+    return input_fail(&import->executed,
+                      "time: lines are stored at least 1 ns apart, so this one would move to %s, "
+                      "which is the next day in some time zones. Give the last lines before it an "
+                      "earlier time, such as a whole second",
+                      stored);
 }
 
 static bool line_import(struct import *import, const struct parsed_line *line, struct text commands)
@@ -336,7 +323,6 @@ static bool history_import(struct import *import)
         return fail(import, EXIT_DATA, history->path, "the history is empty");
     }
     struct view *view = ledger_replay_view(import->ledger);
-    import->has_salted = view->has_salted;
     const bool fine =
         import->balances.input.path == NULL || expected_match(&import->balances, view);
     return ledger_fine(import, view->error) && fine &&
@@ -448,6 +434,7 @@ static bool work_publish(struct import *import, const struct position *end)
 enum exit_status import_run(const char *from, const char *to, const char *expect, const char *salt)
 {
     struct import import = {.lock_fd = -1, .expiry_ns = INT64_MAX};
+    random_bytes(&import.secret, sizeof(import.secret));
     buffer_init(&import.form, REQUEST_BYTES_MAX);
     bool fine = input_open(&import.history, from) && (salt == NULL || secret_read(&import, salt)) &&
                 (expect == NULL || expected_open(&import.balances, expect)) &&
@@ -456,10 +443,6 @@ enum exit_status import_run(const char *from, const char *to, const char *expect
     fine = fine && backup_write(&import, &end);
     ledger_close(import.ledger);
     fine = fine && work_publish(&import, &end);
-    if (fine && import.has_salted && salt == NULL) {
-        (void)fprintf(stderr, "payledgerd: warning: without --salt FILE, whoever has a backup can "
-                              "confirm a guess at imported metadata after it is erased\n");
-    }
     if (import.lock_fd >= 0) {
         if (!fine) {
             work_remove(&import);

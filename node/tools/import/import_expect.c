@@ -222,6 +222,53 @@ static bool row_add(struct expected *expected)
                                        row.posted.data, fault);
 }
 
+/* The decimal mark that an amount implies, or NUL. *assumed: it could also separate thousands. */
+static char mark_implied(struct text posted, bool *assumed)
+{
+    struct text number = input_trim(posted, "+-$ ");
+    struct text code;
+    u128 ignored = 0;
+    (void)money_split(number, &number, &code);
+    number = input_trim(number, "-");
+    *assumed = amount_typed(number, 0, AMOUNT_MARK_UNKNOWN, &ignored) == AMOUNT_AMBIGUOUS;
+    const bool point = amount_has_mark(number, 0, AMOUNT_MARK_POINT);
+    if (!point && !amount_has_mark(number, 0, AMOUNT_MARK_COMMA)) {
+        return '\0';
+    }
+    /* A separator that is repeated, as in 1,250,750, leaves the other one for the decimals. */
+    const bool is_decimal = *assumed || amount_has_mark(number, 0, AMOUNT_MARK_UNKNOWN);
+    return point == is_decimal ? '.' : ',';
+}
+
+/* Fails if a row such as 1,500 is read with a decimal mark that another row contradicts. */
+static void marks_check(struct expected *expected)
+{
+    const struct row *rows = (void *)expected->rows.data;
+    const struct row *implies[2] = {NULL}; /* the first row for a point, and for a comma */
+    const struct row *assumes[2] = {NULL};
+    for (size_t i = expected->rows.size / sizeof(*rows); i-- > 0;) {
+        bool assumed = false;
+        const char mark = mark_implied(rows[i].posted, &assumed);
+        if (mark != '\0') {
+            implies[mark == ','] = &rows[i];
+            assumes[mark == ','] = assumed ? &rows[i] : assumes[mark == ','];
+        }
+    }
+    const bool comma = assumes[true] != NULL && implies[false] != NULL;
+    const struct row *row = assumes[comma];
+    const struct row *other = implies[!comma];
+    if (row != NULL && other != NULL) {
+        expected->input.line = row->line;
+        (void)input_fail(&expected->input,
+                         "posted \"%.*s\": the separator could mark thousands or decimals, because "
+                         "line %llu has \"%.*s\". Write all balances with one decimal mark, and "
+                         "with their decimals",
+                         quoted_size(row->posted), row->posted.data,
+                         (unsigned long long)other->line, quoted_size(other->posted),
+                         other->posted.data);
+    }
+}
+
 static int line_compare(const void *one, const void *other)
 {
     const struct row *a = one;
@@ -280,6 +327,7 @@ bool expected_open(struct expected *expected, const char *path)
     }
     expected->last_line = expected->input.line;
     if (expected->rows.size > 0) {
+        marks_check(expected);
         duplicates_report(expected, faults);
     }
     return expected->input.status == EXIT_DONE;

@@ -35,8 +35,7 @@ struct parser {
     struct message_reader *reader;
     struct call call;
     int64_t now_ns;
-    int64_t line_ns;    /* time of the previous line */
-    int64_t day_end_ns; /* of that line */
+    int64_t line_ns; /* time of the previous line */
     enum status status;
 };
 
@@ -64,21 +63,6 @@ static bool method_take(struct text name, enum method_kind *kind)
     return false;
 }
 
-/* `time` is a valid time, so it ends with Z or an offset such as +01:00. */
-static int64_t day_end_of(struct text time, int64_t time_ns)
-{
-    const int64_t minute_ns = INT64_C(60) * 1000000000;
-    const int64_t utc_ns = time_next_day_ns(time_ns);
-    const char *zone = time.data + time.size - strlen("+01:00");
-    if (zone[0] != '+' && zone[0] != '-') {
-        return utc_ns;
-    }
-    const int minutes =
-        (zone[1] - '0') * 600 + (zone[2] - '0') * 60 + (zone[4] - '0') * 10 + (zone[5] - '0');
-    const int64_t local_ns = utc_ns - (zone[0] == '+' ? minutes : 24 * 60 - minutes) * minute_ns;
-    return local_ns > time_ns ? local_ns : utc_ns;
-}
-
 /* Leaves the line's request in parser->call. */
 static bool line_parse(struct parser *parser, struct text line, int64_t *time_ns)
 {
@@ -101,7 +85,6 @@ static bool line_parse(struct parser *parser, struct text line, int64_t *time_ns
     if (fields.code != CODE_OK) {
         return failure_fail(history, "", &failure);
     }
-    parser->day_end_ns = day_end_of(value_text(fields.values[LINE_TIME]), *time_ns);
     if (!method_take(value_text(fields.values[LINE_METHOD]), &call->rpc.method)) {
         return input_fail(history, "method: must be currency.create, account.open, account.update, "
                                    "period.set, payment.create or payment.batch");
@@ -144,8 +127,7 @@ static bool line_add(struct parser *parser, struct parsed *block)
     const struct input *history = parser->history;
     const struct call *call = &parser->call;
     struct reader reader = reader_of(call->request.data, call->request.size);
-    struct parsed_line line = {
-        .number = history->line, .time_ns = parser->line_ns, .day_end_ns = parser->day_end_ns};
+    struct parsed_line line = {.number = history->line, .time_ns = parser->line_ns};
     if (call->request.failed || request_read_head(&reader, &line.mode, &line.count) != STATUS_OK ||
         !buffer_reserve(&block->commands, reader_left(&reader)) ||
         !buffer_reserve(&block->lines, sizeof(line))) {

@@ -9,8 +9,6 @@
 struct parsed_line {
     uint64_t number;
     int64_t time_ns; /* not before that of the previous line, and not in the future */
-    int64_t
-        day_end_ns; /* the next midnight, in UTC or at the offset of its time if that is sooner */
     enum request_mode mode;
     uint32_t count; /* of its commands */
     size_t size;    /* of their bytes */
