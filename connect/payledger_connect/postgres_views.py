@@ -10,7 +10,7 @@ from typing import Any
 import psycopg
 from psycopg import errors
 
-from .text import log
+from .text import FAILED, Failure, log
 
 MARK = "made by payledger-connect"
 # jsonb rejects numbers such as 1e999999, so a number whose exponent has five digits becomes a
@@ -131,6 +131,7 @@ def bring_up_to_date(connection: psycopg.Connection[Any], schema: str, owned: bo
     the caller's transaction. `owned` says whether this user owns the tables.
 
     The copy works without them, so a missing privilege or a name that a user took is only logged.
+    An outdated view that stays is a failure.
     """
     rows = connection.execute(EXISTING, {"schema": schema}).fetchall()
     comments = {name: comment for name, comment, _ in rows}
@@ -158,6 +159,6 @@ def bring_up_to_date(connection: psycopg.Connection[Any], schema: str, owned: bo
             log(f"copying without the {kind.lower()} {qualified}: {error.diag.message_primary}. "
                 + AS_OWNER)
             break
-    for name in outdated:
-        log(f"warning: the view {schema}.{name} is from an earlier release, and can show wrong "
-            f"amounts. {AS_OWNER}")
+    if outdated:
+        raise Failure(f"the view {schema}.{min(outdated)} is from an earlier release, and can show "
+                      f"wrong amounts. {AS_OWNER}", FAILED)

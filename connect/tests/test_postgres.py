@@ -176,8 +176,8 @@ class Full(Case):
                    "GRANT ALL ON ALL TABLES IN SCHEMA payledger TO clerk")
         self.assertNotEqual(self.query("SELECT * FROM payledger.mine"), [(30,)])
         clerk = self.start("postgres", f"{self.server.conninfo} user=clerk")
-        clerk.wait_log("holds is from an earlier release")
-        clerk.stop()
+        self.assertEqual(clerk.wait(), 1)
+        self.assertIn("holds is from an earlier release", clerk.log())
         self.query("ALTER VIEW payledger.holds SET (security_invoker, security_barrier); "
                    "COMMENT ON COLUMN payledger.holds.seq IS 'mine'; "
                    "ALTER TABLE payledger.events ENABLE ROW LEVEL SECURITY")
@@ -274,6 +274,9 @@ class Full(Case):
 
     def test_the_copy_is_shared_with_release_0_6_2(self):
         self.share_copy("5e21c8a8")
+
+    def test_the_copy_is_shared_with_release_0_6_3(self):
+        self.share_copy("c0f4f108")
 
     def share_copy(self, commit):
         self.new_ledger()

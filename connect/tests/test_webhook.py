@@ -351,6 +351,9 @@ class Full(WebhookCase):
     def test_the_state_file_is_shared_with_release_0_6_2(self):
         self.share_state_file("5e21c8a8", 1)
 
+    def test_the_state_file_is_shared_with_release_0_6_3(self):
+        self.share_state_file("c0f4f108", 1)
+
     def share_state_file(self, commit, old_version):
         self.new_ledger()
         open_books(self.client)
