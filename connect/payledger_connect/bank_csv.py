@@ -10,7 +10,7 @@ from typing import Callable
 from .bank_columns import MONEY, Columns
 from .bank_status import BOOKED, Statuses, status_word
 from .bank_values import (DATE_ORDERS, SYMBOLS, TEXTS_MAX, AmbiguousDate, Line, Statement,
-                          read_amount, read_date, with_joined)
+                          implied_mark, read_amount, read_date, with_joined)
 from .csv_rows import SEPARATORS, TextFile, cells_or_none, split
 from .text import Failure, log, quoted
 
@@ -123,6 +123,24 @@ class Reader:
                 log(f"{self.name}: dates are in the order {min(orders)}, as {quoted(cell)} shows")
                 return orders.pop()
         return None
+
+    def check_mark(self) -> None:
+        """The separator only suggests that 1,500 has decimals. Any other row can refute that."""
+        columns = self.columns
+        places = [*columns.fees, *(at for field, at in columns.at.items()
+                                   if field in (*MONEY, "balance"))]
+        relying = refuting = ""
+        for number, text in self.file.rows(columns.separator, columns.line):
+            cells = cells_or_none(text, columns.separator)
+            for cell in (cells[at] for at in places if at < len(cells)):
+                mark, unsure = implied_mark(cell)
+                if mark == self.usual_mark and unsure and columns.selects(cells):
+                    relying = relying or f"line {number}: amount {quoted(cell)}"
+                elif mark not in (None, self.usual_mark) and _NUMBER.fullmatch(cell):
+                    refuting = refuting or f"line {number} has {quoted(cell)}"
+            if relying and refuting:
+                raise ValueError(f"{relying}: the separator could mark thousands or decimals, "
+                                 f"because {refuting}. Use --decimal-mark")
 
     def number(self, field: str, text: str) -> int:
         """An amount with its sign. A mark such as DR after it counts as one."""
@@ -336,6 +354,8 @@ class Reader:
         columns = self.columns
         if summary := columns.summary():
             log(f"{self.name}: {summary}")
+        if self.usual_mark and not self.options.decimal_mark and self.scale >= 3:
+            self.check_mark()
         ends = self.read_rows(add)
         self.statuses.finish()
         if self.fee_question and self.balance.oldest_first is None:

@@ -25,6 +25,8 @@ MONTHS = ("january february march april may june july august september october n
 # Digits are in groups of three. In South Asia, only the last group has three and the others two.
 _WHOLE = re.compile(r"[0-9]+|[1-9][0-9]{0,2}([ \u00a0\u2009\u202f.,'’])"
                     r"(?:(?:[0-9]{3}\1)*|(?:[0-9]{2}\1)+)[0-9]{3}")
+_EITHER_MARK = re.compile("[1-9][0-9]{0,2}[.,][0-9]{3}")  # before decimals or thousands
+_NUMBER = re.compile(r"(?:(?<!\w)[.,]|[0-9])(?:[0-9.,'’\s]*[0-9])?")
 _SIGNED = re.compile(r"[-−](.*)|(.*)[-−]|\((.*)\)")
 _DATE = re.compile(r"(\w+)([-/.]|,? |\. )(\w+)(?:[-/.]|,? |\. )([0-9]+)\.?"
                    r"(?:(?:t|,? )[0-9]{1,2}:[0-9:.]+ ?(?:[a-z]{1,4}|[-+][0-9:]+)?)?")
@@ -88,7 +90,7 @@ def read_amount(text: str, currency: str, scale: int, *, mark: str | None, usual
     if found := re.fullmatch("(.*)([.,])([0-9]+)", text):
         if found[2] == mark or (mark is None and found[2] not in found[1]):
             whole, last, decimals = found.groups()
-            ambiguous = mark is None and bool(re.fullmatch("[1-9][0-9]{0,2}.[0-9]{3}", text)) \
+            ambiguous = mark is None and bool(_EITHER_MARK.fullmatch(text)) \
                 and not (last == usual and (scale >= 3 or text[-1] != "0"))
             mark = last
     padded = not decimals and whole.startswith("0") and whole != "0"
@@ -104,6 +106,16 @@ def read_amount(text: str, currency: str, scale: int, *, mark: str | None, usual
         raise ValueError(f"it could be minor units: write {format_amount(amount, scale)} or use "
                          "--major-units")
     return -amount if signed else amount
+
+
+def implied_mark(text: str) -> tuple[str | None, bool]:
+    """The decimal mark of an amount, and whether it could separate thousands instead."""
+    number = max(_NUMBER.findall(text), key=len, default="")
+    if not (marks := re.findall("[.,]", number)):
+        return None, False
+    if marks.count(marks[-1]) > 1:
+        return ".,".replace(marks[-1], ""), False
+    return marks[-1], bool(_EITHER_MARK.fullmatch(number))
 
 
 @functools.lru_cache(maxsize=64)

@@ -100,15 +100,12 @@ class Reconciliation:
         self.bank = Statements(self.matcher, options, currency, scale)
         self.money = self.bank.money
         days = [day for one in self.bank.all for day in (one.first, one.last)]
-        if not days and not (first and last):
-            raise Failure(f"{options.files[0]}: the file has no bookings, so its period is "
-                          "unknown. Give --month, or --from and --to")
+        if self.bank.csv_name is not None and not (first and last):
+            raise Failure(f"{self.bank.csv_name}: a CSV file does not state its period. Give "
+                          "--month YYYY-MM, or both --from DATE and --to DATE")
         self.first, self.last = first or min(days), last or max(days)
         if self.first > self.last:
             raise Failure(f"the period starts on {self.first}, after its end on {self.last}")
-        if not (first and last) and not all(one.stated for one in self.bank.all):
-            log("a CSV file does not state its period, so days without lines at its ends are not "
-                "checked. Give --month, or --from and --to")
         self.covered = min([self.first, *days]), max([self.last, *days])
         self.complete = self.bank.check_ends(self.first, self.last)
         self.complete &= self.bank.check_sequence(self.first, self.last)
@@ -193,6 +190,8 @@ class Reconciliation:
         matcher.pair_possible(days)
         in_time = transit.unpair_overdue(matcher.sql, bounds, self.money)
         matcher.find_rivals(self.first)
+        if self.bank_closing is None:
+            transit.doubt_edges(matcher.sql, bounds, self.bank.all)
         difference = self.opening_difference()
         if in_time and difference and (count := transit.assume(matcher.sql, bounds, difference)):
             log(f"payments taken to be in transit before {self.first}, because they add up to the "
@@ -268,9 +267,9 @@ class Reconciliation:
     def compare_balances(self) -> bool:
         """Returns False if a difference is unexplained."""
         if self.bank_closing is None:
-            log("the balances were not compared, so a payment that is on two statements can go "
-                f"unnoticed. The ledger closes with {self.money(self.ledger_closing)}. Give the "
-                "bank's balance with --column balance=NAME or --closing-balance")
+            log("the balances were not compared. The ledger closes with "
+                f"{self.money(self.ledger_closing)}. Give the bank's balance with --column "
+                "balance=NAME or --closing-balance")
             return True
         log(f"closing balance on {self.last}: bank {self.money(self.bank_closing)}, "
             f"ledger {self.money(self.ledger_closing)}")

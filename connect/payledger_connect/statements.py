@@ -79,6 +79,7 @@ class Statements:
         self.account = account_key(options.bank_account or "")
         self.accounts: dict[str, None] = {}  # those seen in camt.053 files, with their currency
         self.other_account = False
+        self.csv_name: str | None = None  # of the last CSV file
         for self.name in options.files:
             try:
                 with regular_file(self.name) as path:
@@ -126,6 +127,7 @@ class Statements:
                 if self.options.bank_account:
                     raise ValueError("--bank-account is for camt.053. Select the rows of a CSV "
                                      "file with --where NAME=VALUE")
+                self.csv_name = self.name
                 bank_csv.Reader(self.name, path, self.options, self.currency, self.scale).read(
                     self.add, self.finish)
                 return

@@ -5,6 +5,7 @@ import sqlite3
 from datetime import date
 from typing import Callable
 
+from .bank_values import Statement
 from .text import log, quoted
 
 ITEMS_SHOWN_MAX = 20
@@ -26,6 +27,14 @@ ASSUMED_LINE = """
 INSERT INTO bank SELECT NULL, NULL, NULL, CASE WHEN day < :start THEN :end + 1 ELSE :start - 1 END,
     amount, '', '', 0, '' FROM book WHERE n = :n
 """
+OUTSIDE_FILES = """
+UPDATE pairs SET verdict = 'possible' WHERE verdict = 'matched'
+    AND book IN (SELECT n FROM book WHERE day NOT BETWEEN :start AND :end)
+"""
+UNMATCHED_STRAYS = """
+INSERT OR IGNORE INTO rivals SELECT n FROM bank WHERE statement = ? AND day = ?
+    AND n NOT IN (SELECT bank FROM pairs WHERE verdict = 'matched')
+"""
 
 
 def unpair_overdue(sql: sqlite3.Connection, bounds: dict[str, int],
@@ -43,6 +52,26 @@ def unpair_overdue(sql: sqlite3.Connection, bounds: dict[str, int],
         log(f"{count - ITEMS_SHOWN_MAX} more pairs are too far apart")
     return not sql.execute(
         "DELETE FROM pairs WHERE bank IN (SELECT n FROM far WHERE overdue)").rowcount
+
+
+def doubt_edges(sql: sqlite3.Connection, bounds: dict[str, int],
+                statements: list[Statement]) -> None:
+    """Reports what only balances could confirm. A payment from outside the files may be on another
+    statement too. A file that was cut in another time zone strays one day beyond the period, and
+    the neighboring period's file lacks those lines."""
+    covered, strays = dict(bounds), []
+    for number, one in enumerate(statements):
+        first, last = one.first.toordinal(), one.last.toordinal()
+        if first == bounds["first"] - 1 and first < last:
+            strays.append((number, first))
+            covered["start"] += covered["start"] == first
+        if last == bounds["last"] + 1 and first < last:
+            strays.append((number, last))
+            covered["end"] -= covered["end"] == last
+    if sql.execute(OUTSIDE_FILES, covered).rowcount:
+        log("a match with a payment from outside the period is only possible, because a "
+            "neighboring statement may have it too. Add that statement, or give the bank's balance")
+    sql.executemany(UNMATCHED_STRAYS, strays)
 
 
 def assume(sql: sqlite3.Connection, bounds: dict[str, int], difference: int) -> int:

@@ -1,4 +1,6 @@
 """Writes bank statements for January 2100, and the ledgers to compare them with."""
+import re
+
 from support import Case, open_books, pay
 
 HEAD = "date,amount,currency,reference\n"
@@ -36,12 +38,17 @@ def add_books(client, payments):
 
 class BankCase(Case):
     def command(self, content, *options):
-        """A list of contents gives several files."""
+        """A list of contents gives several files. Unless the options have a period, that of CSV
+        files runs from their first ISO date to their last, or else from the 13th to the 14th."""
         paths = []
         for number, one in enumerate(content if isinstance(content, list) else [content], 1):
             paths.append(self.folder / f"file{number}")
             paths[-1].write_bytes(one if isinstance(one, bytes) else one.encode())
-        return ["reconcile", "bank", *paths, *options]
+        data = b"".join(path.read_bytes() for path in paths).replace(b"\0", b"").decode("latin-1")
+        days = sorted(re.findall(r"2100-01-[0-3]\d", data)) or ["2100-01-13", "2100-01-14"]
+        period = [] if "<Document" in data or "--month" in options else [
+            "--from", days[0], "--to", days[-1]]
+        return ["reconcile", "bank", *paths, *period, *options]
 
     def verdicts(self, content, *options, status=1):
         done = self.connect(*self.command(content, *options), status=status)

@@ -49,7 +49,7 @@ class Basic(BankCase):
     def test_a_payout_is_found_twice_if_only_its_second_booking_has_the_exact_text(self):
         for text in ("PAYOUT", "Our payout of today"):
             files = [csv((9, -200, text)), csv((11, -200, "payout"))]
-            self.check(0, files[0], "--to", "2100-01-09")
+            self.assertEqual(self.check(1, files[0]), ["possible"])
             self.assertEqual(self.check(1, files, "--from", "2100-01-11"), ["bank_only", "matched"])
         self.check(0, [csv((9, -200, "rent")), files[1]], "--from", "2100-01-11")
 
@@ -86,7 +86,8 @@ class Basic(BankCase):
             self.check(0, "date,amount,reference,balance\n" + "".join(order),
                        says=["bank 800.00 EUR, ledger 800.00 EUR"])
         again = csv((11, -200, "payout"))
-        self.check(0, again, says=["the balances were not compared", "does not state its period"])
+        self.assertEqual(self.check(1, again, says=["the balances were not compared"]),
+                         ["possible"])
         for option in (["--opening-balance", "800"], ["--closing-balance", "600,00"]):
             self.check(1, again, *option, says=["unexplained difference: -200.00 EUR"])
         for cause, *options in (
@@ -98,10 +99,10 @@ class Basic(BankCase):
     def test_a_period_includes_days_without_lines(self):
         early, late = csv((2, 1000, "top-up"), (10, -200, "payout")), csv((21, -5, "slow"))
         self.check(0, early)
-        self.check(0, late)
+        self.check(0, late, "--from", "2100-01-16")
         self.assertEqual(self.check(1, late, "--from", "2100-01-11"), ["matched", "ledger_only"])
         self.assertEqual(self.check(1, early, "--month", "2100-01").count("ledger_only"), 3)
-        self.assertEqual(self.check(0, early, "--to", "2100-01-09"), ["matched"])
+        self.assertEqual(self.check(0, early, "--to", "2100-01-08"), ["matched"])
         self.assertEqual(self.check(1, HEAD, "--from", "2100-01-15", "--to", "2100-01-15"),
                          ["ledger_only"])
         self.check(0, HEAD, "--from", "2100-01-15", "--to", "2100-01-15", "--tz", "+14:00")

@@ -24,9 +24,10 @@ class Basic(BankCase):
         path, output = self.folder / "bank", io.StringIO()
         path.write_text(lines if isinstance(lines, str) else f"date,{lines[0]}\n" + "".join(
             f"{months.calendar(10)},{line}\n" for line in lines[1:]))
+        period = [] if isinstance(lines, str) else ["--month", "2100-03"]
         try:
             status = months.run([months.Row(10, amount, text) for text, amount in books.items()],
-                                ["reconcile", "bank", str(path), *options], output)
+                                ["reconcile", "bank", str(path), *period, *options], output)
         except Failure as error:
             status = 2
             output.write(str(error))

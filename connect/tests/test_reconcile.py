@@ -41,7 +41,8 @@ class Basic(BankCase):
                  (24, "3.33", "tpyo"), (21, "4.44", ""), (22, huge, "huge"), (22, "6.66", "a"),
                  (23, "6.66", "b"), (22, "12.00", "c"), (24, "8.88", "order 9")]
         content = HEAD + "".join("2100-01-{},{},EUR,{}\n".format(*line) for line in lines)
-        self.assertEqual(self.verdicts(content), [
+        balance = "--opening-balance", "0"
+        self.assertEqual(self.verdicts(content, *balance), [
             ("matched", "11.00", "early"), ("bank_only", "11.00", ""),
             ("amount_differs", "9.90", "differs"), ("possible", "3.33", "typo"),
             ("bank_only", "4.44", ""), ("matched", huge, "huge"), ("bank_only", "6.66", ""),
@@ -178,8 +179,8 @@ class Basic(BankCase):
     def test_what_was_inferred_from_a_csv_file_is_reported(self):
         content = "Posting Date,Net,Note\n01/02/2100,1.00,é\n01/13/2100,1.00,x\n,,y\n"
         content = content.encode("cp1252")
-        self.assertEqual(self.connect(*self.command(content), status=1).rows()[0]["bank_date"],
-                         "2100-01-02")
+        done = self.connect(*self.command(content, "--month", "2100-01"), status=1)
+        self.assertEqual(done.rows()[0]["bank_date"], "2100-01-02")
         self.verdicts(content)
         for text in ("date is 'Posting Date', amount is 'Net'", "references: 'Note'",
                      "Windows-1252", "order mdy, as '01/13/2100' shows",
@@ -187,7 +188,8 @@ class Basic(BankCase):
             self.assertIn(text, self.err)
 
     def test_a_statement_can_come_from_a_pipe(self):
-        done = subprocess.run([PROGRAM, "reconcile", "bank", "-", "--node", self.nodes],
+        done = subprocess.run([PROGRAM, "reconcile", "bank", "-", "--node", self.nodes,
+                               "--from", "2100-01-13", "--to", "2100-01-14"],
                               input=PLAIN.encode("cp1252"), capture_output=True)
         self.assertEqual((done.returncode, done.stdout.count(b"\nmatched")), (0, 2))
 
@@ -206,7 +208,7 @@ class Basic(BankCase):
 
     def test_a_bad_csv_file_names_its_cause(self):
         for content, cause in (
-                ("", "empty"), (HEAD, "no bookings"), (b"PK\3\4", "workbook"),
+                ("", "empty"), (b"PK\3\4", "workbook"),
                 (PLAIN.encode() + "é\n".encode("cp1252"), "line 4: the file mixes"),
                 (PLAIN.encode("cp850"), "--encoding"), (PLAIN + "\0\n", "line 4 is not"),
                 (PLAIN.encode("utf-16")[:-1], "truncated UTF-16"), (PLAIN[:-2], "no newline"),
@@ -277,6 +279,29 @@ class Basic(BankCase):
             send(ours)
             self.assertEqual({n: self.client.payment.get(id=ids[n])["legs"][0]["amount"]
                               for n in ours}, ours)
+
+    def test_a_file_must_not_contradict_the_assumed_decimal_mark(self):
+        def command(*rows, separator=";"):
+            rows = ["date;amount;balance;reference", *(f"2100-01-13;{row}" for row in rows)]
+            text = "".join('"' + row.replace(";", f'"{separator}"') + '"\n' for row in rows)
+            return ["reconcile", "dinars", *self.command(text)[2:]]
+
+        self.client.currency.create(code="KWD", scale=3)
+        self.client.account.open(id="dinars", currency="KWD", normal="debit")
+        for other in ("1,250.750", "(12.5)", "KWD 1,250,750", "0.500 DR"):
+            for rows, lines in ((("1,500;;a", f"{other};;b"), (2, 3)),
+                                ((f"{other};;b", "1,500;;a"), (3, 2)),
+                                ((f"1,500;{other};a",), (2, 2))):
+                said = self.rejected(f"line {lines[0]}: amount '1,500'", *command(*rows))
+                self.assertIn(f"line {lines[1]} has '{other}'", said)
+        both = "1,500;;a", "1,250.750;;b"
+        self.rejected("line 3 has", *command(*both), "--where", "reference=a")
+        self.rejected("line 3 has", *command("-1.500;;a", "2,5;;b", separator=","))
+        for rows, options, amount in (
+                (both, ("--decimal-mark", ".", "--major-units"), "1500.000"),
+                (("1,500;;a", "1.250,750;;b"), (), "1.500"), (("1,5;;a", both[1]), (), "1.500")):
+            self.assertEqual(self.connect(*command(*rows), *options, status=1).rows()[0][
+                "bank_amount"], amount)
 
     def test_signs_and_dates_have_one_reading(self):
         for text in ("-5.00", "−5,00", "5.00-", "(5.00)", "-€5.00", "€-5.00", "eur -5", "(5 €)"):
