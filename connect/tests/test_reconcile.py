@@ -253,32 +253,22 @@ class Basic(BankCase):
         for code, scale, separator, usual, mark in (
                 ("EUR", 2, ",", ".", None), ("KWD", 3, ";", ",", None), ("KWD", 3, "|", None, None),
                 ("EUR", 2, ";", ",", ".")):
-            cells, ours = [text.format(code) for text in texts], {}
-            for number, cell in enumerate(cells, 2):
-                try:
-                    ours[number] = read_amount(cell, code, scale, mark=mark, usual=usual,
-                                               major_units=False)
-                except ValueError:
-                    pass
             for name in ("from", "to"):
                 self.client.account.open(id=name + code, currency=code, overdraft="unlimited")
-            ids = {number: new_id() for number in range(2, len(cells) + 2)}
-
-            def send(numbers):
-                rows = [("id", "debit", "credit", "currency", "amount")] + [
-                    (ids[n], f"from{code}", f"to{code}", code, f'"{cells[n - 2]}"')
-                    for n in numbers]
-                return subprocess.run(
+            for cell in (text.format(code) for text in texts):
+                try:
+                    ours = read_amount(cell, code, scale, mark=mark, usual=usual, major_units=False)
+                except ValueError:
+                    ours = None
+                rows = (("id", "debit", "credit", "currency", "amount"),
+                        (id_ := new_id(), f"from{code}", f"to{code}", code, f'"{cell}"'))
+                done = subprocess.run(
                     [f"{BUILD}/payledger", "--node", self.nodes.removeprefix("http://"), "batch",
                      "-", *(["--decimal-mark", mark] if mark else [])], text=True,
                     input="".join(separator.join(row) + "\n" for row in rows), capture_output=True,
-                    env={**os.environ, "HOME": self.folder}).stderr
-
-            errors = send(ids)
-            self.assertEqual([n for n in ids if f"line {n}:" not in errors], list(ours), errors)
-            send(ours)
-            self.assertEqual({n: self.client.payment.get(id=ids[n])["legs"][0]["amount"]
-                              for n in ours}, ours)
+                    env={**os.environ, "HOME": self.folder})
+                self.assertEqual(ours, None if "line 2:" in done.stderr
+                                 else self.client.payment.get(id=id_)["legs"][0]["amount"], cell)
 
     def test_a_file_must_not_contradict_the_assumed_decimal_mark(self):
         def command(*rows, separator=";"):
