@@ -434,13 +434,11 @@ static const struct verb verbs[] = {
      "jump of more than a week requires --set.\n",
      clock_options, 0, 0, cluster_clock_run},
     {"access close", "[ADMIN]", "require an API key for every request",
-     "Your API key is stored in ~/.config/payledger/key, which payledger reads automatically. If "
-     "the\n"
-     "file does not exist, a key is generated. If the cluster does not know the key, it creates "
-     "an\n"
-     "administrator (ADMIN, default admin) with it. Give all clients their keys first, and wait "
-     "until\n"
-     "payledger_requests_without_key_total stops increasing.\n",
+     "If the cluster does not know your API key, create an administrator (ADMIN, default admin)\n"
+     "with a new one, which is saved in ~/.config/payledger. The first cluster's key is the file\n"
+     "`key`, which payledger reads automatically. For another cluster, set PAYLEDGER_KEY.\n"
+     "Give all clients their keys first, and wait until payledger_requests_without_key_total\n"
+     "stops increasing.\n",
      no_options, 0, 1, access_close_run},
     {"access open", "", "allow requests without an API key from the nodes' machines", "",
      no_options, 0, 0, access_open_run},

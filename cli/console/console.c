@@ -151,10 +151,12 @@ static enum client_exit login_tell(struct console *console)
                       "refused: an API key is required (login_required). " KEY_WITHHELD "\n",
                       key->path);
     } else if (key->of_file) {
-        (void)fprintf(console->errors,
-                      "refused: the cluster requires an API key, and does not know the key in %s "
-                      "(login_required)\n",
-                      key->path);
+        (void)fprintf(
+            console->errors,
+            "refused: the cluster requires an API key, and does not know the key in %s "
+            "(login_required). Put this cluster's key in PAYLEDGER_KEY. `payledger access "
+            "close` saves each cluster's key in that directory\n",
+            key->path);
     } else {
         (void)fprintf(
             console->errors,

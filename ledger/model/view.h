@@ -55,7 +55,6 @@ struct view {
     struct buffer record; /* the record that was written last (ledger/model/state.h) */
     /* Of the log entry that is being applied; salts derive from it. Nil in speculation. */
     struct uuid entry_id;
-    bool has_salted; /* some record since the view was opened */
     /* Who was asked for last, as he counts now (rights_sender): commands come in runs of one
      * sender. Number 0: nobody, as after each change of any user, and whenever the view begins
      * anew. */

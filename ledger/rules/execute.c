@@ -195,7 +195,6 @@ static void salt_choose(struct view *view, const struct command *command, struct
     uint8_t source[sizeof(view->entry_id) + sizeof(decision->seq)];
     memcpy(source, view->entry_id.bytes, sizeof(view->entry_id));
     put_u64(source + sizeof(view->entry_id), decision->seq);
-    view->has_salted = true;
     decision->metadata_form = METADATA_READABLE;
     decision->salt =
         uuid_valid(&view->entry_id) ? digest_of(source, sizeof(source)) : (struct digest){0};

@@ -398,14 +398,14 @@ async def imported_metadata_is_erasable_and_its_salts_are_repeatable(run):
                                                      "overdraft": "unlimited"}) for name in "ab"),
                *(pay("2024-01-02", n, "a", "b", 1, metadata=secret("same")) for n in (1, 2))]
     plain = [imported(cluster, history, to=to, check=True) for to in ("one", "two")]
-    assert "warning: without --salt" in plain[0].stderr
+    assert not set(salts(f"{cluster.dir}/one").values()) & set(salts(f"{cluster.dir}/two").values())
 
     def salted(content, to):
         pathlib.Path(cluster.dir, "salt").write_bytes(content)
         return cluster.daemon("import", "--from", "history.jsonl", "--to", to, "--salt", "salt")
     runs = [salted(b"a" * 32, "backup"), salted(b"a" * 32, "again"), salted(b"b" * 32, "other")]
     digests = [where(done.stdout)[1] for done in plain + runs]
-    assert digests[0] == digests[1] and digests[2] == digests[3] and len(set(digests)) == 3
+    assert digests[2] == digests[3] and len(set(digests)) == 4
     assert runs[0].stderr == "" and len(set(salts(Backup(cluster).dir).values())) == 2
     short = salted(b"short", "none")
     assert short.returncode != 0 and "16 to 4096 bytes" in short.stderr, short
