@@ -79,7 +79,7 @@ MUTANTS = {
     "bad_input_sends_nothing": [
         ("a float is no amount", "node-http | json.js | value !== 'unlimited' | false",
          'python | _json.py | value != "unlimited" | is_integer(value)'),
-        ("a hold needs hold_seconds", "node-http | client.js | if (missing) | if (false)",
+        ("a required field is present", "node-http | client.js | if (missing) | if (false)",
          "python | _checks.py | fields[name] is None | False"),
         ("NaN is not sent", "node-http | json.js | !Number.isFinite(value) | false",
          "python | _json.py | math.isfinite(value) | True"),

@@ -213,7 +213,7 @@ async def they_take_a_key(run):
     cluster = await run.started(nodes=1)
     town(cluster)
     close(cluster)
-    carol = {"PAYLEDGER_KEY": new_user(cluster, "carol", "--accounts", "carol")}
+    carol = {"PAYLEDGER_KEY": new_user(cluster, "carol", "--role", "pay", "--accounts", "carol")}
     pay = example("pay.py", "carol", "shop:1", "1", *addresses(cluster))
     done = subprocess.run(pay, env={}, capture_output=True, text=True, timeout=90, check=False)
     assert done.returncode == 1 and "login_required" in done.stderr, done
