@@ -5,6 +5,7 @@ import struct
 from book import Book, posted
 from client import payment
 from cluster import wait_until
+from releases import case_cluster
 
 SECTOR = 512
 DISK_STATUS = 74
@@ -87,10 +88,18 @@ class Ledger:
         self.paid = 0
 
     @classmethod
-    async def start(cls, run, payments=10, build=None, **options):
+    def of_case(cls, run, name, nodes, **options):
+        """A stopped one that an earlier release wrote: see tests/releases/data/make-case."""
+        cluster, facts = case_cluster(run, name, nodes, **options)
+        ledger = cls(run, cluster, Book(facts["currency"], facts["bank"]), facts["account"])
+        ledger.paid = facts["paid"]
+        return ledger
+
+    @classmethod
+    async def start(cls, run, payments=10, **options):
         cluster = run.cluster(**options)
         cluster.format()
-        cluster.start(build=build)
+        cluster.start()
         client = await run.client(cluster, await cluster.wait_leader())
         book = await Book.make(client)
         ledger = cls(run, cluster, book, await book.customer(client))
@@ -120,5 +129,5 @@ class Ledger:
         client = await self.run.client(self.cluster, await self.cluster.wait_leader())
         assert await posted(client, self.account) == self.paid
         await self.cluster.wait_equal()
-        for number in self.cluster.nodes:
-            assert "rejoin" not in self.cluster.log_text(number), number
+        for number, node in self.cluster.nodes.items():
+            assert not node.process or "rejoin" not in self.cluster.log_text(number), number

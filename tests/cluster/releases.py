@@ -16,6 +16,7 @@ FIFTH, SIXTH, SEVENTH, EIGHTH = "4afd7926", "39622711", "57ecea50", "b9dde93b"
 NINTH, TENTH = "5e21c8a8", "c0f4f108"
 DATA, TRY_AGAIN, CONFIG = 65, 75, 78  # exit statuses
 ARCHIVES = pathlib.Path(TREE, "tests", "releases", "data")
+CASES = ARCHIVES / "cases"
 LIBRARIES = pathlib.Path(TREE, "tests", "releases", "libraries")
 PENDING_MADE_S = 4131302400  # 2100-12-01, so that the archived pending payment has not expired
 # The first release accepted amounts below 2^126. Later ones accept new amounts below 2^112.
@@ -31,15 +32,43 @@ def release_build(commit):
     return build
 
 
-def unpacked(run, commit, nodes):
+def unpacked(run, commit, nodes, **options):
     """A cluster without data directories, the directory with the archive's files, its answers."""
-    cluster = run.cluster(nodes=nodes)
+    cluster = run.cluster(nodes=nodes, **options)
     cluster.make_pki()
     cluster.write_config()
     old = pathlib.Path(cluster.dir, "old")
     with tarfile.open(ARCHIVES / f"{commit}.tar.xz") as tar:
         tar.extractall(old)
     return cluster, old, json.loads((old / "answers.json").read_text())
+
+
+def in_place(run, commit, **options):
+    """Three stopped nodes with the directories of a release after the first, and its answers."""
+    cluster, old, answers = unpacked(run, commit, 3, **options)
+    (old / "data").rename(pathlib.Path(cluster.dir, "data"))
+    for number in cluster.nodes:
+        cluster.vouch(number, check=True)
+    return cluster, answers
+
+
+def extract_case(name, directory):
+    """Unpacks an archive of tests/releases/data/make-case, and returns its facts."""
+    with tarfile.open(CASES / f"{name}.tar.xz") as tar:
+        tar.extractall(directory)
+    return json.loads(pathlib.Path(directory, "facts.json").read_text())
+
+
+def case_cluster(run, name, nodes, **options):
+    """A stopped cluster with the files of such an archive, and its facts."""
+    cluster = run.cluster(nodes=nodes, **options)
+    cluster.make_pki()
+    cluster.write_config()
+    facts = extract_case(name, cluster.dir)
+    for number in cluster.nodes:
+        if os.path.exists(cluster.data_dir(number)):
+            cluster.vouch(number, check=True)
+    return cluster, facts
 
 
 def daemon(cluster, verb, *more, node=1, status=0):
@@ -182,6 +211,15 @@ async def answers_to(client, questions):
             for method, params in questions]
 
 
+async def outcomes(client, requests):
+    """Sends the requests. Returns the answers about them that later payments do not change."""
+    await send_all(client, requests)
+    questions = [question for question in questions_about(requests)
+                 if question[0] in ("payment.create", "payment.get")]
+    return [(method, params, reply) for method, params, reply in await answers_to(client, questions)
+            if "result" in reply or reply["error"]["data"]["recorded"]]
+
+
 def difference(new, old, path=""):
     """Where the new answer does not say all that the old one said. It may say more, and word its
     messages differently."""
@@ -226,23 +264,22 @@ async def check_effective_balances(client):
             assert int(one["posted"]) == (net if one["normal"] == "credit" else -net), (before, one)
 
 
-async def check_odd_references(client, items_too):
-    """What the second release answered at level 1. items_too: also in an independent batch."""
+async def check_odd_references(client):
+    """What the second release answered at level 1."""
     final = {"number": -32602, "retryable": False, "recorded": False}
     for text in set(ODD_REFERENCES) - {"caf\u00e9"}:
         odd, plain = payment("bank:A", "shop:A", 1, reference=text), payment("bank:A", "shop:A", 1)
         await client.refused("payment.create", odd, "field_invalid", param="reference", **final)
         await client.refused(*batch("atomic", plain, odd), "field_invalid",
                              param="items[1].reference", **final)
-        if items_too:
-            rejected, posted = (await client.call(*batch("independent", odd, plain)))["results"]
-            assert rejected["error"]["data"] == {
-                "code": "field_invalid", "param": "items[0].reference", "retryable": False,
-                "recorded": False}, rejected
-            assert posted["result"]["replayed"] is False, posted
-            method, params = batch("independent", plain, odd)
-            brief = await client.call(method, {**params, "results": "refused"})
-            assert [row["index"] for row in brief["refused"]] == [1] and brief["posted"] == 1, brief
+        rejected, posted = (await client.call(*batch("independent", odd, plain)))["results"]
+        assert rejected["error"]["data"] == {
+            "code": "field_invalid", "param": "items[0].reference", "retryable": False,
+            "recorded": False}, rejected
+        assert posted["result"]["replayed"] is False, posted
+        method, params = batch("independent", plain, odd)
+        brief = await client.call(method, {**params, "results": "refused"})
+        assert [row["index"] for row in brief["refused"]] == [1] and brief["posted"] == 1, brief
         await client.refused("payment.get", {"id": odd["id"]}, "not_found")
 
 

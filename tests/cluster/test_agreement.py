@@ -8,14 +8,13 @@ import pathlib
 import signal
 
 from backups import Backup, prepared
-from book import Book, posted
+from book import posted
 from client import Lost, RpcError, payment
 from cluster import PATIENCE, wait_until
 from harness import case
 from journal_transfer import killed_after
 from lmdb_pages import committed, counter_set, lose_write
 from raft_files import Ledger, batches, closed_segments, flip
-from releases import FOURTH, release_build
 from waits import proceed, reported_wait
 
 REAL_TIMEOUTS = True
@@ -256,36 +255,18 @@ async def a_backup_that_pays_an_id_twice_restores_all_before_it(run):
     assert backup.add(2) == await cluster.wait_equal() == backup.restore(prepared(run, nodes=1))
 
 
-async def upgraded_node_serves_its_old_snapshot(run, was_rolled_back):
-    old = release_build(FOURTH)
-    cluster = run.cluster(raft=SHORT_LOG)
-    cluster.build = old
-    cluster.format()
-    cluster.build = run.build
-    cluster.start(1, build=old)
-    cluster.start(2, build=run.build if was_rolled_back else old)
-    cluster.start(3)
-    client = await run.client(cluster, await cluster.wait_leader())
-    book = await Book.make(client)
-    ledger = Ledger(run, cluster, book, await book.customer(client))
-    await cluster.wait_equal()
-    await counted(cluster, 3, SNAPSHOTS, 2)
-    await ledger.stop(3, 2)
-    cluster.start(2, build=old)
-    await ledger.pay(5)
-    await cluster.wait_equal()
-    await counted(cluster, 2, SNAPSHOTS, 2)
-    await ledger.stop(2, 1)
-    cluster.start(2, 3)
+async def upgraded_node_serves_its_old_snapshot(run, name):
+    ledger = Ledger.of_case(run, name, 3, raft=SHORT_LOG)
+    ledger.cluster.start(2, 3)
     await ledger.logged(3, TRANSFERRED)
     await ledger.check()
 
 
 @case(120)
 async def a_snapshot_from_before_the_upgrade_is_served(run):
-    await upgraded_node_serves_its_old_snapshot(run, was_rolled_back=False)
+    await upgraded_node_serves_its_old_snapshot(run, "old_snapshot")
 
 
 @case(120)
 async def a_snapshot_from_a_rollback_is_served(run):
-    await upgraded_node_serves_its_old_snapshot(run, was_rolled_back=True)
+    await upgraded_node_serves_its_old_snapshot(run, "rolled_back_snapshot")

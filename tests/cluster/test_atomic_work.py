@@ -1,8 +1,8 @@
-"""The caps on an atomic batch beside release 0.6.2, which has none. A resend gets its outcome."""
+"""The caps on an atomic batch, also beside release 0.6.3. A resend gets its outcome."""
 import costly
 from client import new_id
 from harness import case
-from releases import NINTH
+from releases import case_cluster
 from restricted_users import logged_in, user_params
 from work_cluster import DISPUTE, PATIENT, opened
 
@@ -48,7 +48,7 @@ async def check_refusal(cluster, client, items):
 
 
 async def upgrade_and_resend(run, top):
-    cluster = await opened(run, old=(1, 2), release=NINTH, top=top)
+    cluster = await opened(run, old=(1, 2), top=top)
     costly.call(cluster, "user.create", **user_params("careless", accounts=["careless:*"]))
     wide = costly.replays(cluster)["params"]["items"]
     client = await logged_in(run, cluster, "careless", 3)
@@ -56,20 +56,16 @@ async def upgrade_and_resend(run, top):
     assert (await send(client, posted[0]))["posted"] == 2000
     await check_outcomes(client, posted, aborted)
 
-    # The new follower applies and confirms what the old leader accepts beyond both caps.
+    # With these rules, both batches are beyond the caps. The new follower confirms their resends.
     costly.rules_create(cluster, costly.RULES)
     await cluster.wait_equal()
     assert (await cluster.terminate(2, 20))[0] == 0
-    posted.append(payments(BEYOND_CAP))
-    aborted.append(aborting(cluster, BEYOND_CAP))
-    assert (await send(client, posted[1]))["posted"] == BEYOND_CAP
-    await check_outcomes(client, [], aborted[1:])
-    await check_outcomes(client, [posted[1], wide[:REPLAYS_FITTING + 1]], aborted[1:])
+    await check_outcomes(client, posted, aborted)
 
     # The old follower confirms the new leader, and relays its refusals.
     await cluster.lead(3)
     client = await logged_in(run, cluster, "careless", 1)
-    await check_outcomes(client, [*posted, wide[:REPLAYS_FITTING]], aborted[1:])
+    await check_outcomes(client, [*posted, wide[:REPLAYS_FITTING]], aborted)
     assert (await send(client, payments(BEYOND_CAP)))["data"]["code"] == "batch_too_large"
 
     cluster.start(2)
@@ -97,3 +93,14 @@ async def resends_get_their_outcomes_after_an_upgrade_and_a_failover(run):
 @case(120)
 async def both_releases_confirm_each_other_beyond_the_caps(run):
     await upgrade_and_resend(run, PATIENT + "confirm_results = true")
+
+
+@case(60)
+async def what_release_0_6_2_accepted_beyond_the_caps_keeps_its_outcome(run):
+    cluster, facts = case_cluster(run, "beyond_caps", 1, top=PATIENT)
+    cluster.start()
+    await cluster.wait_leader()
+    costly.call(cluster, "user.create", **user_params("careless", accounts=["careless:*"]))
+    client = await logged_in(run, cluster, "careless", 1)
+    await check_outcomes(client, [facts["posted"]], [facts["aborted"]])
+    await check_refusal(cluster, client, payments(BEYOND_CAP))

@@ -17,7 +17,7 @@ from fake_clock import DAY_S, clocks
 from harness import TREE, Skip, case, require_program
 from health import shown
 from preload import preloaded
-from releases import SIXTH, release_build
+from releases import TENTH, release_build
 from small_volume import leave, volume
 
 
@@ -123,8 +123,8 @@ async def every_point_restores_as_before(run):
 
 
 @case(120)
-async def the_sixth_release_reads_and_continues_a_merged_backup(run):
-    backup = Aging(run, build=release_build(SIXTH))
+async def the_last_release_reads_and_continues_a_merged_backup(run):
+    backup = Aging(run, build=release_build(TENTH))
     await backup.next_day()
     await backup.fill(3)
     old = prepared(run, nodes=1)

@@ -8,7 +8,7 @@ from client import payment
 from command_line import pay_tool
 from dev_node import JANUARY, december
 from harness import case
-from releases import FOURTH, release_build
+from releases import FOURTH, TENTH, in_place, release_build
 from restricted_users import key_of, logged_in, uid, user_params
 
 NEW_YORK = "America/New_York"
@@ -262,18 +262,12 @@ async def the_console_keeps_the_view_of_the_books(run):
 
 
 @case(120)
-async def the_new_fields_wait_for_level_4_beside_an_older_release(run):
-    cluster = run.cluster(nodes=3)
-    cluster.build = release_build(FOURTH)
-    cluster.format()
-    cluster.start()
-    await cluster.wait_leader()
-    await (await run.client(cluster)).settled("currency.create", {"code": "USD", "scale": 2})
-    await cluster.wait_equal()
-    cluster.kill(1)
-    cluster.build = run.build
+async def the_new_fields_wait_for_level_4_beside_the_last_release(run):
+    cluster, _ = in_place(run, FOURTH)
+    cluster.start(2, 3, build=release_build(TENTH))
     cluster.start(1)
-    rule = {"id": "cap", "debit": "*", "currency": "USD", "max": "1", "restores_unapproved": True}
+    rule = {"id": "cap", "debit": "*", "currency": "EURA", "max": "1", "per": "total",
+            "restores_unapproved": True}
     for leader in (1, 2):
         await cluster.wait_leader()
         await cluster.lead(leader)

@@ -8,7 +8,6 @@ from command_line import pay_tool
 from harness import case
 from health import all_spare, problems, reload, shown
 from own_ca import CA, NODE, append, both_reject, issue, tested
-from releases import EIGHTH, release_build
 
 
 @case(60)
@@ -153,16 +152,3 @@ async def a_short_certificate_hides_no_other_in_its_chain(run):
         1: "notice: node 1's CA's certificate expires in (19|20) d.*replace the CA",
         2: "error: node 2's CA's certificate expires in [45] d",
         3: "error: node 3's certificate expires in"})
-
-
-@case(90, sanitized=False)  # the earlier release has no such build
-async def short_certificates_of_release_0_6_1_keep_its_limits(run):
-    cluster = run.cluster(nodes=3)
-    cluster.format()
-    for number in cluster.nodes:
-        issue_for_a_day(cluster, f"node{number}", "ca", 23)
-    cluster.start(1, 2)
-    cluster.start(3, build=release_build(EIGHTH))
-    await cluster.wait_leader()
-    await judged(cluster, 3, dict.fromkeys(cluster.nodes, "error"))
-    await judged(cluster, 1, {3: "error: node 3's certificate expires in"})

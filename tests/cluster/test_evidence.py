@@ -9,7 +9,7 @@ from book import Book
 from harness import TREE, case
 from health import all_spare, problems, reload, shown
 from proxy import proxied
-from releases import release_build
+from releases import TENTH, release_build
 
 
 async def miss_the_reloads(run, build):
@@ -46,8 +46,8 @@ async def a_node_that_misses_the_reloads_for_a_new_ca_is_no_spare(run):
 
 
 @case(90)
-async def the_same_holds_for_a_node_of_an_older_release(run):
-    await miss_the_reloads(run, release_build("c8ce1963"))
+async def the_same_holds_for_a_node_of_the_last_release(run):
+    await miss_the_reloads(run, release_build(TENTH))
 
 
 async def restart_pod(cluster, number):

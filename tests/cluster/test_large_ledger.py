@@ -205,7 +205,7 @@ async def the_size_of_a_converted_ledger_with_dates_is_known_beforehand(run):
     client = await run.client(cluster, await cluster.wait_leader())
     await open_accounts(client, "bank", "shop")
     await others_pay(client, 30_000, effective_at="2020-01-01T00:00:00Z")
-    await client.call("account.list")  # the file now has all records
+    assert (await cluster.terminate(1, 20))[0] == 0
     small = cluster.write_config(re.sub(r"map_mb = \d+", "map_mb = 16", cluster.config_text()),
                                  f"{cluster.dir}/small.conf")
     for verb, status in ("test", CONFIG), ("rebuild", 74):
@@ -213,7 +213,6 @@ async def the_size_of_a_converted_ledger_with_dates_is_known_beforehand(run):
         assert done.returncode == status and "raise map_mb" in done.stderr, done
         assert not os.path.exists(f"{cluster.data_dir(1)}/ledger.next")
     estimate = int(re.search(r"will take about (\d+) MB", daemon(cluster, "test"))[1]) * 1e6
-    cluster.kill(1)
     cluster.start(1)
     await cluster.wait_leader(40)
     size = os.path.getsize(f"{cluster.data_dir(1)}/ledger/data.mdb")

@@ -1,10 +1,10 @@
 """A ledger of 0.4.0 rejects the new requests, and raising its level gives nobody a new right."""
-from cards import FEBRUARY, credit_params, hold, opened, rule, state, user
-from client import leg, legs_payment, payment
+from cards import FEBRUARY, credit_params, state
+from client import payment
 from dev_node import CREATE, follow, temporary
 from exit_statuses import USAGE
 from harness import case
-from releases import FIFTH
+from releases import extract_case
 from restricted_users import key_of
 
 OLD_MAY = ["close", "freeze", "unfreeze", "force", "tier", "period"]
@@ -30,20 +30,8 @@ def new_requests(first):
 @case(60)
 async def nobody_takes_more_after_the_raise(run):
     async with temporary(run) as node:
-        await node.start("data", release=FIFTH)
-        await node.call("currency.create", {"code": "EUR", "scale": 2})
-        await opened(node, "promo", overdraft="unlimited")
-        for name in ("ann", "shop"):
-            await opened(node, name)
-        for name, more in USERS.items():
-            await user(node, name, ["ann", "ann:*", "promo"] if name == "payer" else [name], **more)
-            await node.call("mandate.create", {"id": f"ann:{name}", "holder": name, "debit": "ann",
-                                               "currency": "EUR", "max": "1", "per": "total"})
-        await rule(node, "month", 1000)
-        first = hold(100)
-        split = legs_payment(leg("promo", "shop", 7), leg("ann", "shop", 23))
-        await node.pay(payment("promo", "ann", 1000), first, split)
-
+        facts = extract_case("level_4", node.folder)
+        first, split = facts["first"], facts["split"]
         await node.start("data")
         seq = (await node.call("ledger.info"))["seq"]
         for method, params in (*new_requests(first),

@@ -1,9 +1,8 @@
 """A ledger of 0.5.0 rejects the requests of level 6, and raising its level switches nothing on."""
-from cards import JANUARY, START, grant, hold, opened, state, user
-from client import payment
+from cards import JANUARY, hold, state
 from dev_node import CREATE, follow, temporary
 from harness import case
-from releases import SIXTH
+from releases import extract_case
 
 OLD_MAY = ["close", "freeze", "unfreeze", "force", "tier", "period", "force_pay", "expire"]
 
@@ -11,15 +10,7 @@ OLD_MAY = ["close", "freeze", "unfreeze", "force", "tier", "period", "force_pay"
 @case(60)
 async def the_new_rules_wait_for_the_raise(run):
     async with temporary(run) as node:
-        await node.start("data", release=SIXTH)
-        await node.clock(START)
-        await node.call("currency.create", {"code": "EUR", "scale": 2})
-        await opened(node, "promo", overdraft="unlimited")
-        for name in ("ann", "shop"):
-            await opened(node, name)
-        await user(node, "payer", ["ann"], may=OLD_MAY)
-        await grant(node, "plan", 100)
-        await node.pay(payment("promo", "ann", 10), first := hold(10, days=60))
+        first = extract_case("level_5", node.folder)["first"]
         requests = [(CREATE, hold(5, force=True)),
                     (CREATE, follow("raise", first, amount="5", force=True)),
                     ("period.set", {"date_expiries": True}),

@@ -11,7 +11,6 @@ from harness import case
 from preload import preloaded
 from raft_files import (SECTOR, Ledger, batches, closed_segments, flip, newest_snapshot,
                         open_segment, overwrite, raft_dir)
-from releases import release_build
 from state_transfer import prepared
 
 REAL_TIMEOUTS = True
@@ -116,9 +115,8 @@ async def the_offline_tools_repair_what_a_start_repairs(run):
 
 
 @case(60)
-async def a_log_of_the_previous_release_is_repaired(run):
-    ledger = await Ledger.start(run, nodes=1, build=release_build("75058d70"))
-    await ledger.stop()
+async def a_log_of_the_third_release_is_repaired(run):
+    ledger = Ledger.of_case(run, "closed_log", 1)
     segment = closed_segments(ledger.cluster, 1)[1]
     flip(segment, batches(segment)[4][1] + 20)
     ledger.cluster.start()

@@ -12,7 +12,7 @@ from client import Lost, RpcError, payment
 from cluster import PATIENCE, wait_until
 from harness import case
 from lmdb_pages import committed, lose_write
-from releases import release_build
+from releases import THIRD, release_build
 
 REAL_TIMEOUTS = True
 
@@ -248,7 +248,7 @@ async def the_runbook_ends_a_tie_without_the_third(run):
 
 @case(180)
 async def a_cluster_that_release_0_2_left_looping_comes_back(run):
-    shop = await Shop.open(run, build=release_build("75058d70"))
+    shop = await Shop.open(run, build=release_build(THIRD))
     cluster, first = shop.cluster, shop.to_alice(100)
     await shop.lose("payment_ids", first)
     await shop.ask_under_load(first)

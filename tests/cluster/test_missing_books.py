@@ -7,7 +7,6 @@ import json
 import os
 import random
 import re
-import shutil
 import subprocess
 
 from backups import Backup, prepared
@@ -20,7 +19,7 @@ from harness import case
 from missing_tool import send
 from old_disk import PENDING_STATUS, approve, call, logins, recover_by_the_runbook
 from random_books import APPROVERS, History, stamp
-from releases import FOURTH
+from releases import extract_case
 from restricted_users import key_of, user_params
 from runbooks import section
 
@@ -68,19 +67,10 @@ async def a_retry_must_repeat_what_its_client_had_stated(run):
 @case(120)
 async def below_level_4_a_warning_says_that_retries_need_the_upgrade(run):
     async with temporary(run) as node:
-        await node.start("old", release=FOURTH)
-        await node.call("currency.create", {"code": "EUR", "scale": 2})
-        for name in ("ann", "shop"):
-            await node.call("account.open", {"id": name, "currency": "EUR", "overdraft": "9"})
-        await node.stop()
-        shutil.copytree(node.folder / "old", node.folder / "new")
-        await node.start("old", release=FOURTH)
-        await node.pay(sale := payment("ann", "shop", 7))
-        await node.start("new", release=FOURTH)
+        sale = extract_case("lost_sale", node.folder)
+        await node.start("new")
         assert "cluster upgrade" in node.missing().stderr
         await node.recover()
-        await node.client.refused(CREATE, sale, "idempotency_mismatch")
-        await node.start("new")
         await node.client.refused(CREATE, sale, "idempotency_mismatch")
         await node.client.settled("cluster.upgrade", {})
         assert (await node.call(CREATE, sale))["replayed"]

@@ -1,7 +1,6 @@
-"""The current build and release 0.6.2 decide alike while rules and mandates change.
+"""The current build and release 0.6.3 decide alike while rules and mandates change.
 
-Release 0.6.2 reads every rule, mandate and counter from its store, so it is the reference for a
-node that keeps copies of them.
+Nodes keep copies of rules, mandates and counters. A node that restarts reads them from its store.
 """
 import asyncio
 import collections
@@ -13,7 +12,6 @@ import time
 import costly
 from client import Payer, Refused, leg, legs_payment, new_id, payment
 from harness import case
-from releases import NINTH
 from restricted_users import key_of, user_params
 from work_cluster import DISPUTE, opened
 
@@ -271,7 +269,7 @@ async def under_leader(run, cluster, history, leader):
 
 @case(90)
 async def both_releases_decide_alike_while_limits_change(run):
-    cluster = await opened(run, old=(OLD_NODE,), release=NINTH)
+    cluster = await opened(run, old=(OLD_NODE,))
     history = History(run, cluster)
     await history.delegate()
 

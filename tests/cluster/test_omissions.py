@@ -157,7 +157,7 @@ async def the_command_line_asks_for_what_is_missing(run):
 @case(120)
 async def a_stated_default_replays_a_record_that_omitted_it(run):
     """Nodes of both releases must confirm the verdict of either leader."""
-    cluster = await opened(run, old=(1, 2), release=TENTH, top=PATIENT + "confirm_results = true\n")
+    cluster = await opened(run, old=(1, 2), top=PATIENT + "confirm_results = true\n")
     seqs = [costly.call(cluster, method, **params)["seq"] for method, params, _ in OMITTED]
     client = await run.client(cluster, 3)
     await client.refused("user.create", {"id": "ann", "role": "pay"}, "already_exists")

@@ -9,7 +9,7 @@ from cluster import wait_until
 from dev_node import CREATE, temporary
 from fake_clock import clocks
 from harness import case
-from releases import PENDING_MADE_S, SIXTH, pending_history, release_build, send_all, unpacked
+from releases import PENDING_MADE_S, SIXTH, extract_case, pending_history, send_all, unpacked
 
 KEY = "plk1_" + "anna".ljust(43, "A")
 
@@ -56,34 +56,16 @@ async def a_restored_one_can_end_in_every_way(run):
         node.check()
 
 
-@case(120)
-async def both_releases_follow_either_leader(run):
-    old = release_build(SIXTH)
-    cluster = run.cluster(nodes=3, top="confirm_results = true")
-    cluster.format()
-    cluster.start(3, build=old)
-    cluster.start()
-    await cluster.lead(1)
-    client = await run.client(cluster, 3)
-    *opening, (_, chain) = pending_history(hashlib.sha256(KEY.encode()).hexdigest())
-    await send_all(client, opening)
-    await client.refused(CREATE, chain, "approval_needed", recorded=True)
-    small = [payment("acme", "revenue", 1, force=True) for _ in range(2)]
-    batch = await client.call("payment.batch", {
-        "mode": "independent", "items": [small[0], {**chain, "id": new_id()}, small[1]]})
-    assert ["result" in one for one in batch["results"]] == [True, False, True], batch
-
-    await cluster.lead(3)
-    await client.refused(CREATE, chain, "approval_needed", recorded=True)
-    assert (await client.settled(CREATE, {**chain, "id": new_id()}))["status"] == "pending"
-    await cluster.wait_equal()
-    assert await cluster.metric_sum("payledger_outcome_differences_total") == 0
-
-    # The old node keeps its ledger only if the new ones confirm what its scrub finds.
-    assert (await cluster.terminate(3, 20))[0] == 0
-    cluster.start(3, build=old)
-
-    async def is_confirmed():
-        return "nodes find the same" in cluster.log_text(3)
-    await wait_until("the peers to confirm the finding", 30, is_confirmed)
-    assert "is corrupt" not in cluster.log_text(3)
+@case()
+async def no_new_one_is_accepted_at_level_5(run):
+    async with temporary(run) as node:
+        extract_case("lost_sale", node.folder)
+        await node.start("new")
+        assert (await node.client.settled("cluster.upgrade", {"to": 5}))["level"] == 5
+        *opening, (_, chain) = pending_history(hashlib.sha256(KEY.encode()).hexdigest())
+        await send_all(node.client, opening)
+        await node.client.refused(CREATE, chain, "approval_needed", recorded=True)
+        small = [payment("acme", "revenue", 1, force=True) for _ in range(2)]
+        batch = await node.call("payment.batch", {
+            "mode": "independent", "items": [small[0], {**chain, "id": new_id()}, small[1]]})
+        assert ["result" in one for one in batch["results"]] == [True, False, True], batch

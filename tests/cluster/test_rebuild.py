@@ -16,6 +16,7 @@ from cluster import patient, wait_until
 from corruption import flip_text, rest
 from harness import case
 from preload import preloaded
+from raft_files import Ledger
 from releases import DATA, SECOND, THIRD, TRY_AGAIN, daemon, release_build
 
 DISK = 74
@@ -39,11 +40,11 @@ class Single:
         self.book = self.account = self.client = None
         self.paid = 0
 
-    async def start(self, build=None):
+    async def start(self):
         """Checks the balance, and returns what the start logged."""
         is_first = self.book is None
         begin = 0 if is_first else len(self.cluster.log_text(1))
-        self.cluster.start(1, build=self.build if is_first else build)
+        self.cluster.start(1, build=self.build if is_first else None)
         self.client = await self.run.client(self.cluster, await self.cluster.wait_leader(30))
         if is_first:
             self.book = await Book.make(self.client)
@@ -51,9 +52,9 @@ class Single:
         assert await posted(self.client, self.account) == self.paid
         return self.cluster.log_text(1)[begin:]
 
-    async def restart(self, build=None):
+    async def restart(self):
         await rest(self.cluster, 1)
-        return await self.start(build)
+        return await self.start()
 
     async def pay(self, count, **more):
         """Returns when the ledger's file has the payments."""
@@ -74,13 +75,14 @@ class Single:
     def inode(self, directory="ledger"):
         return (self.data / directory / "data.mdb").stat().st_ino
 
-    @contextlib.contextmanager
-    def locked(self):
-        """Holds the lock of a running `rebuild`."""
-        descriptor = os.open(self.next, os.O_RDONLY)
-        fcntl.flock(descriptor, fcntl.LOCK_EX)
-        yield
-        os.close(descriptor)
+
+@contextlib.contextmanager
+def locked(directory):
+    """Holds the lock of a running `rebuild`."""
+    descriptor = os.open(directory, os.O_RDONLY)
+    fcntl.flock(descriptor, fcntl.LOCK_EX)
+    yield
+    os.close(descriptor)
 
 
 async def paying(run, build=None, count=20):
@@ -99,22 +101,25 @@ def done_of(log):
 @case(90)
 async def an_upgrade_replays_only_the_newer_records(run):
     for release in (SECOND, THIRD):
-        node = await paying(run, release_build(release))
-        await node.restart(node.build)  # the file has every payment
-        seq = int(re.search(r"is ready: seq (\d+)", await node.rebuild()).group(1))
-        rebuilt = node.inode("ledger.next")
-        await node.pay(7)
-        await node.restart(node.build)  # the old release ignores the directory
+        ledger = Ledger.of_case(run, f"seven_more_{release}", 1)
+        cluster, data = ledger.cluster, pathlib.Path(ledger.cluster.data_dir(1))
+        seq = int(re.search(r"is ready: seq (\d+)", daemon(cluster, "rebuild")).group(1))
+        rebuilt = (data / "ledger.next/data.mdb").stat().st_ino
+        # The old release has run on, and has ignored ledger.next/.
+        later = pathlib.Path(cluster.dir, "later", "node1")
+        (data / "ledger.next").rename(later / "ledger.next")
+        shutil.rmtree(data)
+        later.rename(data)
+        cluster.vouch(1, check=True)
 
-        await rest(node.cluster, 1)
-        with node.locked():
-            assert "in use by" in daemon(node.cluster, "start", status=TRY_AGAIN)
-        log = await node.start()
-        assert done_of(log) == (seq, seq + 7) and seq > 20, log
-        assert node.inode() == rebuilt and not node.next.exists()
-        await node.pay(1)
-        await check_cluster(node.cluster)
-        await rest(node.cluster, 1)
+        with locked(data / "ledger.next"):
+            assert "in use by" in daemon(cluster, "start", status=TRY_AGAIN)
+        cluster.start()
+        await ledger.check()
+        assert done_of(cluster.log_text(1)) == (seq, seq + 7) and seq > 20
+        assert (data / "ledger/data.mdb").stat().st_ino == rebuilt
+        assert not (data / "ledger.next").exists()
+        await check_cluster(cluster)
 
 
 @case(60)
@@ -134,7 +139,7 @@ async def a_run_continues_the_last_one_and_excludes_others(run):
         assert node.inode("ledger.next") != os.fstat(first.fileno()).st_ino
 
     old, rebuilt = node.inode(), node.inode("ledger.next")
-    with node.locked():
+    with locked(node.next):
         assert "in use by" in await node.rebuild("--fresh", status=TRY_AGAIN)
         assert "ledger.next is left alone" in await node.restart()
     assert (node.inode(), node.inode("ledger.next")) == (old, rebuilt)

@@ -16,7 +16,7 @@ from harness import case
 from preload import preloaded
 from releases import (CONFIG, DATA, EIGHTH, FIFTH, FIRST, FOURTH, HUGE, NINTH, ODD_REFERENCES,
                       SECOND, SEVENTH, SIXTH, TENTH, THIRD, TRY_AGAIN, check_answers,
-                      check_odd_references, daemon, take_over, unpacked)
+                      check_odd_references, daemon, in_place, take_over, unpacked)
 
 
 def files_of(directory):
@@ -33,10 +33,7 @@ async def started(run, cluster):
 
 
 async def directories_start(run, commit):
-    cluster, old, answers = unpacked(run, commit, 3)
-    shutil.move(old / "data", cluster.dir)
-    for number in cluster.nodes:
-        cluster.vouch(number, check=True)
+    cluster, answers = in_place(run, commit)
     converts = (commit not in (SIXTH, SEVENTH, EIGHTH, NINTH, TENTH)
                 or "MB in store format" in daemon(cluster, "test"))
     client = await started(run, cluster)
@@ -247,13 +244,10 @@ async def cursors_of_the_first_release_go_on(run):
 
 @case(180)
 async def level_one_rejects_other_spellings_of_references_for_good(run):
-    cluster, old, _ = unpacked(run, SECOND, 3)
-    shutil.move(old / "data", cluster.dir)
-    for number in cluster.nodes:
-        cluster.vouch(number, check=True)
+    cluster, _ = in_place(run, SECOND)
     follower = await started(run, cluster)
     for client in (follower, await run.client(cluster, await cluster.any_leader())):
-        await check_odd_references(client, items_too=True)
+        await check_odd_references(client)
     await follower.settled("cluster.upgrade", {})
     await follower.call("payment.create", payment("bank:A", "shop:A", 1, reference="a\tb"))
 

@@ -16,6 +16,7 @@ from client import leg, legs_payment, payment
 from console_steps import dialog_shows, fill, switch_user, visit
 from dev_node import CREATE, follow, temporary
 from harness import case
+from releases import extract_case
 from restricted_users import key_of, town, user_params
 
 ALL = {"with_expiring": True, "with_metadata": True}
@@ -100,22 +101,13 @@ async def the_options_combine_in_the_api_and_the_command_line(run):
 
 
 @case()
-async def a_ledger_of_the_last_release_has_them_too(run):
+async def a_ledger_of_the_sixth_release_has_them_too(run):
     async with temporary(run) as node:
-        await node.start("old", release="39622711")
-        await node.clock(START)
-        await node.call("currency.create", {"code": "EUR", "scale": 2})
-        for name in ("bank", "promo", "ann", "shop"):
-            await opened(node, name, overdraft="unlimited")
-        await node.pay(payment("bank", "ann", 1000))
-        await month(node)
-
-        async def default():
-            return (json.dumps([await lines(node), await lines(node, effective_before=FEBRUARY)]),
-                    node.tool("statement", "ann", "--csv").stdout)
-        before = await default()
+        before = extract_case("statement", node.folder)
         await node.start("old")
-        assert await default() == before
+        assert json.dumps([await lines(node),
+                           await lines(node, effective_before=FEBRUARY)]) == before["lines"]
+        assert node.tool("statement", "ann", "--csv").stdout == before["csv"]
         await check_month(node)
 
 

@@ -6,14 +6,14 @@ import uuid
 
 from book import posted
 from client import payment
-from cluster import free_ports, wait_until
+from cluster import free_ports
 from command_line import pay_tool
 from harness import case
 from health import all_spare, problems, shown
 from lmdb_pages import ledger_path
 from proxy import Proxy
 from raft_files import Ledger, batches, open_segment, overwrite, raft_dir, tear
-from releases import FIFTH, release_build
+from releases import TENTH, release_build
 from rollback import put_back
 from runbooks import section
 from waits import proceed, reboot, reported_wait
@@ -192,15 +192,14 @@ def move_without_moved(cluster, number):
     put_back(old, cluster.data_dir(number))
 
 
-@case(90)
-async def a_copied_directory_is_awaited_and_moved_is_named(run):
+async def copy_is_awaited(run, build):
     ledger, _ = await last_write_dropped(run, "peer_wait_seconds = 6")
     cluster = ledger.cluster
     reboot(cluster, 2, 3)
     move_without_moved(cluster, 1)
     cluster.start(2)
     await ledger.logged(2, "serves clients", 3)
-    cluster.start(1)
+    cluster.start(1, build=build)
     await shown(cluster, 2, "the copy", lambda status: "payledgerd moved" in status["summary"])
     cluster.start(3)
     await reported_wait(cluster, 3, "vote_withheld", 1)
@@ -227,30 +226,14 @@ async def a_copied_directory_is_awaited_and_moved_is_named(run):
     assert GOES_ON not in cluster.log_text(2) + cluster.log_text(3)
 
 
-@case(90, sanitized=False)  # the earlier release has no such build
-async def a_copy_on_an_earlier_release_is_awaited_too(run):
-    old = release_build(FIFTH)
-    cluster = run.cluster(raft="peer_wait_seconds = 6")
-    cluster.build = old
-    cluster.format()
-    cluster.start(1)
-    cluster.build = run.build
-    cluster.start(2, 3)
-    await cluster.wait_leader(30)
-    cluster.kill(1, 2, 3)
-    reboot(cluster, 2, 3)
-    move_without_moved(cluster, 1)
-    cluster.start(1, build=old)
-    cluster.start(2, 3)
+@case(90)
+async def a_copied_directory_is_awaited_and_moved_is_named(run):
+    await copy_is_awaited(run, run.build)
 
-    async def has_waited():
-        logs = cluster.log_text(2) + cluster.log_text(3)
-        return GOES_ON in logs or "no leader for 20 s" in logs
-    await wait_until("more than peer_wait_seconds", 40, has_waited)
-    assert GOES_ON not in cluster.log_text(2) + cluster.log_text(3)
-    assert proceed(cluster, await reported_wait(cluster, 2, "vote_withheld", 1), 1).returncode == 0
-    await cluster.wait_new_life(1)
-    await all_spare(cluster, 60)
+
+@case(90, sanitized=False)  # the last release has no such build
+async def a_copy_on_the_last_release_is_awaited_too(run):
+    await copy_is_awaited(run, release_build(TENTH))
 
 
 @case(90)

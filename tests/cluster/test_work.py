@@ -294,7 +294,6 @@ async def mixed_cluster(run, old):
     refund = wide_refund(cluster)
     limit(cluster)
     term = (await cluster.status(1))["term"]
-    limits = 1 not in old
 
     async def work(wallet, node):
         client = await logged_in(run, cluster, wallet.user, node)
@@ -305,12 +304,8 @@ async def mixed_cluster(run, old):
             # may be too slow to use up the budget.
             await overdraw(await logged_in(run, cluster, wallet.user, 1), wallet)
             return await free_among_replays(client, wallet, run, replays)
-        if limits:
-            await until_overloaded(attempt)
-        else:
-            assert await free_among_replays(client, wallet, run, replays) == 0
-        # New nodes must confirm what an old leader does beyond their own cap.
-        await abort_and_resend(client, wallet.aborting(5 if limits else OVER_CAP))
+        await until_overloaded(attempt)
+        await abort_and_resend(client, wallet.aborting(5))
         await wallet.check(client)
     await asyncio.gather(work(wallets[1], 2), work(wallets[2], 3))
     await check_agreement(cluster, term)

@@ -1,18 +1,18 @@
 """What the topics `work`, `work_lists`, `atomic_work` and `mixed_limits` share."""
 import costly
-from releases import EIGHTH, release_build
+from releases import TENTH, release_build
 
 # With this timeout, a crowded machine causes no `unknown`.
 PATIENT = "request_timeout_ms = 60000\n"
 DISPUTE = "unlike this node"
 
 
-async def opened(run, old=(), release=EIGHTH, **options):
-    """A cluster with a bank and a shop. The nodes in `old` run that release."""
+async def opened(run, old=(), **options):
+    """A cluster with a bank and a shop. The nodes in `old` run release 0.6.3."""
     cluster = run.cluster(**{"nodes": 3, "top": PATIENT, **options})
     cluster.format()
     for number in old:
-        cluster.start(number, build=release_build(release))
+        cluster.start(number, build=release_build(TENTH))
     cluster.start()
     await cluster.lead(1)
     costly.call(cluster, "currency.create", code="EUR", scale=2)

@@ -3,8 +3,6 @@ import functools
 
 from piece import TOP, Piece
 
-RELEASES = ("ce315c18", "beb403e3", "75058d70", "c8ce1963", "4afd7926", "39622711", "57ecea50",
-            "b9dde93b", "5e21c8a8", "c0f4f108")
 SOURCES = ("base/", "ledger/", "consensus/", "gateway/", "node/", "cli/")
 TEST_SOURCES = ("tests/unit/", "tests/fuzz/", "tests/support/", "tests/simulation/")
 PRODUCT = (*SOURCES, "CMake", "cmake/", "scripts/build", "tests/CMakeLists.txt")
@@ -46,11 +44,11 @@ TESTS = build("tests", f"scripts/build release {EVERYTHING} payledger-micro",
               "release/payledger-sim", 35, lines("*.c", *TEST_SOURCES), after=(PROGRAMS,))
 RELEASE = (PROGRAMS, TESTS)
 ASAN = preset("asan", EVERYTHING, 110)
-# With the releases before it, back to one that has the previous feature level.
-LAST_RELEASE = releases("last-release", RELEASES[-5:])
+LAST_RELEASE = releases("last-release", ("c0f4f108",))
 
 # Not for CI.
-OLDER_RELEASES = releases("older-releases", RELEASES[:-5])
+# They only write data that is too large for an archive, or send a batch file.
+OLDER_RELEASES = releases("older-releases", ("beb403e3", "75058d70"))
 NEXT = preset("next", "payledgerd", 25)
 OTHER_VERSIONS = (LAST_RELEASE, OLDER_RELEASES, NEXT)
 MUTANTS = preset("mutants", EVERYTHING, 70)
