@@ -1,4 +1,4 @@
-"""payledger-upgrade on real nodes of earlier releases. test_package.py runs it under systemd."""
+"""payledger-upgrade on real nodes of release 0.6.3. test_package.py runs it under systemd."""
 import asyncio
 import contextlib
 import os
@@ -12,7 +12,7 @@ from book import Book, Stream, check_stream
 from cluster import free_ports, wait_until
 from harness import HERE, TREE, case
 from health import problems, shown
-from releases import CONFIG, FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, TRY_AGAIN, daemon, release_build
+from releases import CONFIG, TENTH, TRY_AGAIN, daemon, extract_case, release_build
 from surroundings import UNIT
 
 FINAL_STATUSES = re.search(r"^RestartPreventExitStatus=(.*)", UNIT.read_text(), re.MULTILINE)[1]
@@ -109,9 +109,9 @@ class Machines:
             command.kill()
 
 
-async def old_cluster(run, commit=FOURTH, **options):
+async def old_cluster(run, **options):
     cluster = run.cluster(**options)
-    cluster.build = release_build(commit)
+    cluster.build = release_build(TENTH)
     cluster.format()
     cluster.start()
     await cluster.wait_leader()
@@ -144,14 +144,13 @@ async def all_machines_run_it_at_once_and_are_interrupted(run):
     await stream.stop()
     await check_stream(cluster, await run.client(cluster), stream)
     for number in everyone:
-        assert (await cluster.status(number))["version"] != "0.3.0"
+        assert (await cluster.status(number))["version"] != "0.6.3"
         assert "switched to the rebuilt ledger" in cluster.log_text(number)
 
 
 @case(240, sanitized=False)
 async def no_node_stops_while_another_is_down(run):
-    cluster = await old_cluster(run, SIXTH, tls=True,
-                                top='# node 1 { client = "127.0.0.1:1" }')
+    cluster = await old_cluster(run, tls=True, top='# node 1 { client = "127.0.0.1:1" }')
     node = ["--node", f"127.0.0.1:{cluster.nodes[1].client_port}", "--ca", f"{cluster.pki}/ca.pem"]
     cluster.tool("access", "close", *node)
     created = cluster.tool("user", "create", "upgrade", "--role", "operate", *node)
@@ -178,7 +177,7 @@ async def no_node_stops_while_another_is_down(run):
 @case(120, sanitized=False)
 async def no_node_stops_while_the_others_cannot_reach_each_other(run):
     cluster = run.cluster()
-    cluster.build = release_build(FOURTH)
+    cluster.build = release_build(TENTH)
     ports = {number: cluster.nodes[number].peer_port for number in (2, 3)}
     complete = cluster.write_config(path=f"{cluster.dir}/complete.conf")
     for number, port in ports.items():  # only node 1 knows where these two listen
@@ -188,21 +187,52 @@ async def no_node_stops_while_the_others_cannot_reach_each_other(run):
     cluster.start(1, config=complete)
     cluster.start()
 
-    async def looks_healthy():
+    async def leads():
         await asyncio.to_thread(cluster.post, 1, "cluster.lead", {"node": 1})
         status = await cluster.status(1)
-        return status["leader"] == status["spare"] == 1
-    await wait_until("node 1 to lead both others", 30, looks_healthy, 0.2)
+        return status["leader"] == 1 and all(row["reachable"] for row in status["nodes"])
+    await wait_until("node 1 to lead both others", 30, leads, 0.2)
     with contextlib.closing(Machines(run, cluster)) as machines:
-        await machines.upgrade(1, "--no-rebuild").says("Node 2 reports")
+        await machines.upgrade(1, "--no-rebuild", "--wait", "10").ends(TRY_AGAIN, "not all nodes")
         assert not machines.jobs
 
 
-@case(60, sanitized=False)
-async def an_earlier_release_is_left_to_the_manual_procedure(run):
-    with contextlib.closing(Machines(run, await old_cluster(run, THIRD, nodes=1))) as machines:
-        await machines.upgrade(1).ends(CONFIG, "by hand")
+def posing_as(cluster, version):
+    """A copy of release 0.6.3 that reports another version. It has the handshake of 0.6.0."""
+    build = Path(cluster.dir, version)
+    build.mkdir()
+    program = Path(shutil.copy(f"{release_build(TENTH)}/payledgerd", build))
+    program.write_bytes(program.read_bytes().replace(b"0.6.3", version.encode()))
+    return build
+
+
+@case(120, sanitized=False)
+async def no_node_is_restarted_or_started_beside_an_older_release(run):
+    refusal = ("node 3 runs 0.6.2, so node {} was left as it is. Upgrade all nodes to 0.6.3 first, "
+               "or stop all nodes and upgrade them together")
+    cluster = await old_cluster(run, nodes=3)
+    older = posing_as(cluster, "0.6.2")
+    cluster.kill(3)
+    with contextlib.closing(Machines(run, cluster)) as machines:
+        waiting = machines.upgrade(1, "--no-rebuild")
+        await waiting.says("not all nodes are up")
+        cluster.start(3, build=older)
+        machines.set(3, MainPID=cluster.nodes[3].process.pid, ActiveState="active")
+        await waiting.ends(CONFIG, refusal.format(1))
+        await cluster.wait_leader()
+        for number, *options in ((1,), (1, "--alone"), (3,)):
+            await machines.upgrade(number, *options).ends(CONFIG, refusal.format(number))
+            assert not Path(cluster.data_dir(number), "ledger.next").exists()
+        await cluster.terminate(2, 20)
+        machines.set(2, ActiveState="inactive")
+        await machines.upgrade(2).ends(CONFIG, refusal.format(2))
         assert not machines.jobs
+
+        for number in (1, 3):
+            await cluster.terminate(number, 20)
+            machines.set(number, ActiveState="inactive")
+        for command in [machines.upgrade(number) for number in cluster.nodes]:
+            await command.ends()
 
 
 @case(120, sanitized=False)
@@ -216,7 +246,13 @@ async def a_node_that_has_never_run_is_not_started(run):
     with contextlib.closing(Machines(run, cluster)) as machines:
         machines.set(1, ActiveState="inactive")
         await machines.upgrade(1).ends(CONFIG, "has never run")
-        for cluster.build in release_build(FOURTH), release_build(FIFTH), run.build:
+        extract_case("never_run", cluster.dir)
+        for unused in sorted(Path(cluster.dir, "unused").iterdir()):
+            shutil.rmtree(cluster.data_dir(1), ignore_errors=True)
+            unused.rename(cluster.data_dir(1))
+            cluster.vouch(1, check=True)
+            await machines.upgrade(1).ends(CONFIG, "has never run")
+        for cluster.build in release_build(TENTH), run.build:
             for command in (["format"], ["restore", "--from", "survivor", "--accept-loss"],
                             ["restore", "--from", "backup"]):
                 shutil.rmtree(cluster.data_dir(1), ignore_errors=True)
@@ -252,7 +288,7 @@ async def a_node_whose_exit_status_forbids_a_restart_is_not_started(run):
 
 @case(240, long_only=True, sanitized=False)
 async def a_preserved_ledger_blocks_neither_the_upgrade_nor_the_last_release(run):
-    cluster = await old_cluster(run, SEVENTH, nodes=3)
+    cluster = await old_cluster(run, nodes=3)
     old_client = f"{cluster.build}/payledger"
     for number in cluster.nodes:
         Path(cluster.data_dir(number), "ledger.kept-7").mkdir()
@@ -260,12 +296,12 @@ async def a_preserved_ledger_blocks_neither_the_upgrade_nor_the_last_release(run
         for number in cluster.nodes:
             await machines.upgrade(number).ends()
             for asked, node in cluster.nodes.items():
-                await shown(cluster, asked, "the notices of the upgraded nodes", lambda status: (
-                    len(problems(status, "ledger_preserved")) == (number if asked <= number else 0)
+                await shown(cluster, asked, "the notices", lambda status: (
+                    len(problems(status, "ledger_preserved")) == 3
                     and status["spare"] == 1
                     and all(one["severity"] == "notice" for one in status["problems"])))
                 for client in (old_client, "payledger"):
                     said = cluster.program(client, "status", "--node",
                                            f"127.0.0.1:{node.client_port}", check=True).stdout
                     assert said.startswith("Payments run; any one node may fail.\n"), said
-                    assert ("payledgerd missing" in said) == (asked <= number), said
+                    assert "payledgerd missing" in said, said
