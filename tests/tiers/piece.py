@@ -7,7 +7,8 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
 FIXED_SEED = "1"
-WHOLE_TREE = ("", "*.md")
+ALL_BUT_MARKDOWN = ("",)
+WHOLE_TREE = (*ALL_BUT_MARKDOWN, "*.md")
 
 
 @dataclass(frozen=True)
@@ -16,8 +17,9 @@ class Piece:
     command: str  # for bash, at the top of the tree
     items: tuple[str, ...] = ()  # the tests or mutants that follow the command
     builds: tuple["Piece", ...] = ()  # they run first
-    # The files that the result depends on: see is_input.
-    inputs: tuple[str, ...] = WHOLE_TREE
+    # The files that the result depends on: see is_input. A test that reads Markdown may run in
+    # many pieces, but only one of them needs to depend on it.
+    inputs: tuple[str, ...] = ALL_BUT_MARKDOWN
     part: str = "ci"  # of --release
     new_seed: bool = False
     cluster: bool = False  # --no-cluster leaves it out

@@ -13,7 +13,7 @@ from typing import Any
 
 import builds
 from builds import ASAN, C_LINES, HUGE_PAGES, LAST_RELEASE, RELEASE, lines
-from piece import TOP, Piece, Stage
+from piece import TOP, WHOLE_TREE, Piece, Stage
 
 # Long random tests, which start in CI. Those that tests/seeds.txt names run there with its seeds.
 LONG_UNITS = ("model", "scrub", "scrub_old_rows", "scrub_random", "store_keys")
@@ -115,7 +115,8 @@ def quick() -> list[Stage]:
     return [
         [[builds.TESTS], [prepare]],
         [[Piece("units", "tests/tiers/units release -L 'tidy|unit|fuzz' "
-                f"-E {ledger_units(LONG_UNITS)}", builds=RELEASE, size=UNIT_LINES)],
+                f"-E {ledger_units(LONG_UNITS)}", builds=RELEASE, inputs=WHOLE_TREE,
+                size=UNIT_LINES)],
          [simulation("simulator", "release", 1, 100, *RELEASE),
           Piece("simulator-deadlines", f"tests/simulation/check {sim} deadlines", builds=RELEASE),
           Piece("simulator-determinism", f"tests/simulation/same_trace {sim} 1 3",

@@ -1,4 +1,5 @@
 """The pieces of scripts/test --release, in the order in which they run."""
+import ast
 import functools
 import re
 from collections.abc import Callable, Iterator
@@ -9,7 +10,7 @@ import builds
 import plan
 from builds import (ASAN, C_TESTS, HUGE_PAGES, LAST_RELEASE, OTHER_VERSIONS, PRODUCT, PROGRAMS,
                     RELEASE)
-from piece import TOP, WHOLE_TREE, Piece, pieces_of
+from piece import ALL_BUT_MARKDOWN, TOP, WHOLE_TREE, Piece, pieces_of
 
 PACKED_S_MAX = 280  # of recorded durations; budget.py checks the limit on slow cores
 WALKS, WALKS_PER_PIECE = 200, 40
@@ -18,14 +19,13 @@ ASAN_SLOWDOWN = 2
 
 JEPSEN = (*PRODUCT, "jepsen/run", "jepsen/jepsen/", "jepsen/tools/")
 SIMULATOR = (*PRODUCT, "tests/simulation/", "tests/support/")
-UNITS = (*C_TESTS, "bench/", "tests/tiers/units", "tests/skips.txt", "scripts/unicode", "docs/",
-         "*.md")
+UNITS = (*C_TESTS, "bench/", "tests/tiers/units", "tests/skips.txt", "scripts/unicode", "docs/")
 CLUSTER = (*PRODUCT, "tests/cluster/", "!tests/cluster/test_", "!tests/cluster/seconds.json",
            "!tests/cluster/tiers.txt", "tests/releases/", "tests/support/", "tests/skips.txt",
            "scripts/", "sdk/", "connect/", "examples/", "bench/", "deploy/", "monitoring/",
-           "jepsen/tools/", "cluster.conf", "package.json", "docs/reference/")
-CLIENTS = (*CLUSTER, "docs/", "README.md", "*.md")
-READS_MANUAL = re.compile(r'\.md\b|\bdocs\b|(from|import) manual|scripts\W+package')
+           "jepsen/tools/", "cluster.conf", "package.json", "docs/")
+# A string that names a page, or the script that packs the manual.
+NAMES_MARKDOWN = re.compile(r"\.md\b|\bdocs/|(^|scripts/)package$")
 
 
 def pack(costs: dict[str, float]) -> Iterator[tuple[tuple[str, ...], float]]:
@@ -48,7 +48,15 @@ def topic_file(name: str) -> str:
 
 @functools.cache
 def reads_manual(path: str) -> bool:
-    return bool(READS_MANUAL.search((TOP / path).read_text()))
+    """Whether a cluster test's file, or one that it imports, names Markdown outside comments."""
+    nodes = list(ast.walk(ast.parse((TOP / path).read_text())))
+    docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
+    modules = [node.module for node in nodes if isinstance(node, ast.ImportFrom)]
+    modules += [one.name for node in nodes if isinstance(node, ast.Import) for one in node.names]
+    imported = [f"tests/cluster/{module}.py" for module in modules]
+    return (any(NAMES_MARKDOWN.search(str(node.value)) for node in nodes
+                if isinstance(node, ast.Constant) and node not in docstrings) or
+            any(reads_manual(file) for file in imported if (TOP / file).exists()))
 
 
 def cluster_seconds(tests: list[dict[str, Any]], jobs: int,
@@ -67,13 +75,16 @@ def cluster_seconds(tests: list[dict[str, Any]], jobs: int,
 
 
 def cluster(name: str, command: str, jobs: int, needs: tuple[Piece, ...],
-            stretch: Callable[[dict[str, Any]], float]) -> Iterator[Piece]:
-    """stretch: a test's duration here, as a multiple of its recorded one. 0 leaves it out. Topics
-    that read the manual get their own pieces, so that editing it leaves the other results valid."""
+            stretch: Callable[[dict[str, Any]], float],
+            follows_manual: Callable[[dict[str, Any]], bool]) -> Iterator[Piece]:
+    """stretch: a test's duration here, as a multiple of its recorded one. 0 leaves it out.
+    follows_manual: whether a test that reads the manual runs here again after an edit of it. Such
+    tests get their own pieces, so that the edit leaves the other results valid."""
     for manual in (False, True):
         groups: list[list[dict[str, Any]]] = []
         for test in plan.cluster_tests():
-            if stretch(test) and reads_manual(topic_file(test["name"])) == manual:
+            if stretch(test) and manual == (follows_manual(test) and
+                                            reads_manual(topic_file(test["name"]))):
                 for group in groups:
                     if cluster_seconds([*group, test], jobs, stretch) <= PACKED_S_MAX:
                         group.append(test)
@@ -112,7 +123,7 @@ def ci() -> Iterator[Piece]:
 
 def seeds() -> Iterator[Piece]:
     yield from cluster("seeds-cluster", "tests/cluster/run --build build/profiled", 6,
-                       (builds.PROFILED,), lambda test: not test["long_only"])
+                       (builds.PROFILED,), lambda test: not test["long_only"], lambda _: True)
     for half in (1, 2):
         yield Piece(f"seeds-live-{half}",
                     f"{plan.LIVE_RUNS} --seed $PAYLEDGER_SEED --part {half}/2",
@@ -129,7 +140,7 @@ def seeds() -> Iterator[Piece]:
 
 def clients() -> Iterator[Piece]:
     for piece in plan.clients("-all", "--ci", PROGRAMS, *OTHER_VERSIONS):
-        yield replace(piece, inputs=CLIENTS, seconds=200)
+        yield replace(piece, inputs=(*CLUSTER, "README.md", "*.md"), seconds=200)
 
 
 def mutants() -> Iterator[Piece]:
@@ -150,7 +161,8 @@ def mutants() -> Iterator[Piece]:
 
 def long() -> Iterator[Piece]:
     return cluster("long", "tests/cluster/run --build build/profiled --long", 3, (builds.PROFILED,),
-                   lambda test: (test["long_seconds"] or 0) / max(test["seconds"], 0.1))
+                   lambda test: (test["long_seconds"] or 0) / max(test["seconds"], 0.1),
+                   lambda test: bool(test["long_only"]))
 
 
 def sanitizers() -> Iterator[Piece]:
@@ -160,7 +172,8 @@ def sanitizers() -> Iterator[Piece]:
     yield replace(plan.failed_seeds("sanitizers-failed-seeds", "asan", ASAN), seconds=120)
     yield from cluster("sanitizers-cluster", "PAYLEDGER_TEST_SLOW=${PAYLEDGER_TEST_SLOW:-2} "
                        "tests/cluster/run --build build/asan", 6, (ASAN,),
-                       lambda test: ASAN_SLOWDOWN * (test["sanitized"] and not test["long_only"]))
+                       lambda test: ASAN_SLOWDOWN * (test["sanitized"] and not test["long_only"]),
+                       lambda _: False)
     check = "tests/simulation/check build/asan/payledger-sim"
     yield Piece("sanitizers-scenarios", f"{check} list | xargs -n 1 -P 2 {check}", builds=(ASAN,),
                 inputs=SIMULATOR, seconds=280)
@@ -192,7 +205,9 @@ def roots() -> Iterator[Piece]:
                           "tests/cluster/confined.txt", PROGRAMS)
     for version in (12, 13):
         for step in ("readme", "faults", "packages"):
-            yield Piece(f"roots-{version}-{step}", f"tests/roots/run {version} {step}", seconds=360)
+            yield Piece(f"roots-{version}-{step}", f"tests/roots/run {version} {step}", seconds=360,
+                        # This step takes its command from the README.
+                        inputs=(*ALL_BUT_MARKDOWN, *["README.md"] * (step == "faults")))
 
 
 def newest() -> Iterator[Piece]:
@@ -205,7 +220,7 @@ def newest() -> Iterator[Piece]:
                                 ("java", "java-http", "javac --version")):
         yield Piece(f"newest-{name}", 'export PATH="$PWD/build/newest/bin:$PATH" JAVA_HOME=; '
                     f"{first} && sdk/test --ci --client {client}",
-                    builds=(PROGRAMS, *OTHER_VERSIONS, fetch), inputs=CLIENTS, seconds=120)
+                    builds=(PROGRAMS, *OTHER_VERSIONS, fetch), inputs=CLUSTER, seconds=120)
 
 
 PARTS = {part.__name__: part for part in (walks, ci, seeds, clients, mutants, sanitizers, long,

@@ -162,6 +162,25 @@ class Plans(unittest.TestCase):
             for path in paths + ["ledger/ledger.h"] * (one.name != "analysis-model"):
                 self.assertTrue(is_input(path, one.inputs), (one.name, path))
 
+    def test_few_pieces_depend_on_markdown_and_they_run_all_that_reads_it(self):
+        pages = [path for path in Tree(TOP).files if path.endswith(".md")]
+        voided = [one for one in release_plan.pieces()
+                  if any(is_input(page, one.inputs) for page in pages)]
+        self.assertLessEqual(len(voided), 10, [one.name for one in voided])
+        names = {one.name for one in voided if is_input("docs/guides/sdks.md", one.inputs)}
+        self.assertLessEqual({"units", "libraries-all", "connect-all"}, names)
+        self.assertLessEqual({"roots-12-faults", "roots-13-faults"}, {one.name for one in voided})
+        readers = {test["name"] for test in plan.cluster_tests()
+                   if release_plan.reads_manual(release_plan.topic_file(test["name"]))}
+        self.assertEqual(readers - {item for one in voided for item in one.items}, set())
+        topics = {name.partition("/")[0] for name in readers}
+        self.assertLessEqual({"docs", "foreign_rules", "missing_books", "package"}, topics)
+        self.assertFalse({"doubt", "segments"} & topics)  # only their comments name a page
+        # `units` leaves these out.
+        for name in plan.LONG_UNITS:
+            path, = TOP.glob(f"tests/unit/ledger/**/test_{name}.c")
+            self.assertNotIn('.md"', path.read_text(), path)
+
     def test_ci_builds_the_product_three_times_and_before_its_use(self):
         done = {builds.PROGRAMS}
         for stage in plan.quick() + plan.ci():
