@@ -52,7 +52,8 @@ async def ids(client, kind, **params):
 async def a_till_only_takes_payments(run):
     cluster = await run.started(nodes=1)
     town(cluster)
-    early, gone = (give(cluster, "early", "--debit", "*", *UNLIMITED, "--id", f"early:{number}")["id"]
+    early, gone = (give(cluster, "early", "--debit", "*", *UNLIMITED, "--id",
+                        f"early:{number}")["id"]
                    for number in range(2))
     pay_tool(cluster, "mandate", "end", gone)
     said = close(cluster)

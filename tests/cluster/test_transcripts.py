@@ -63,7 +63,8 @@ BREAKS = {
     "payledger raise ": ("use reserve-more", renamed("reserve-more")),
     f"payledger capture {ID}c1": (CAPTURE, renamed("capture-all")),
     f"payledger capture {ID}d5": (CAPTURE, renamed("capture-amount")),
-    **{f"payledger refund {name}": (REFUND, renamed("refund-all")) for name in ("first", f"{ID}d5")},
+    **{f"payledger refund {name}": (REFUND, renamed("refund-all"))
+       for name in ("first", f"{ID}d5")},
     **{f"payledger refund {ID}{end}": (REFUND, renamed("refund-amount")) for end in ("a2", "d3")},
     **{f"flags of payledger {command}": ("'status': 2", None)
        for command in ("refund", "capture", "hold", "raise")},
