@@ -19,7 +19,7 @@ struct barriers_passed {
 
 /* Backup: asks the node to pass barriers until `fd` is closed. False if locks do not work here. */
 bool barrier_lock_ask(int fd);
-/* Backup: false if no node publishes, because it is starting or is of an earlier release. */
+/* Backup: false if no node publishes, because it is still starting. */
 bool barrier_lock_read(int fd, struct barriers_passed *passed);
 
 /* Node: is any backup asking? */
