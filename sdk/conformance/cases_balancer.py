@@ -8,8 +8,6 @@ from proxy import Relay, error, instead
 from world import SDK, Ledger, call, case, failed, until, value, within
 
 RECOVERY_SECONDS = 10
-# Release 0.3.0 keeps its clients' connections open while it is cut off.
-OLD_BUILD = SDK.parent / "build/releases/c8ce1963"
 CONNECT_FEED = """import sys, payledger, payledger_connect.ledger as ledger
 for page in ledger.follow(payledger.Client(sys.argv[1]), None, {"accounts": [sys.argv[2]]}):
     print(page["events"], flush=True)
@@ -61,8 +59,7 @@ async def subscriber(t, *command):
 
 @case(release=True, real_timeouts=True)  # Raft runs through this process, which must not starve
 async def clients_leave_a_cut_off_node_behind_one_address(t):
-    build = OLD_BUILD if (OLD_BUILD / "payledgerd").exists() else t.world.build
-    partition = await t.together(lambda: Partition().start(build))
+    partition = await t.together(lambda: Partition().start(t.world.build))
     t.cleanups.append(lambda: t.together(partition.close))
     t.ledger = partition.ledger
     await t.open_accounts(t.ledger)

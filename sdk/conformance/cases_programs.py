@@ -172,9 +172,6 @@ await client.account.statement({ id, to: '2200-01-01T00:00:00Z', final: true }).
     warning, code = output.splitlines()
     assert "account.get" in warning and "can still change" in warning, output
     assert code == "point_not_reached"
-    proxy, client = await t.behind()
-    await client.one(call("account.get", {"id": t.shop, "final": False}))
-    assert proxy.requests[0]["params"] == {"id": t.shop}
 
 
 @case()

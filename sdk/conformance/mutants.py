@@ -161,7 +161,7 @@ MUTANTS = {
          'python | _flight.py | code != "overloaded" | True'),
         ("failures together move it once", "node-http | flight.js | this.turn === turn | true",
          "python | _flight.py | self.turn == attempt.turn | True")],
-    "clients_leave_a_cut_off_node_behind_one_address": [
+    "connections_are_replaced_sparingly_and_closed": [
         ("failing connections are replaced",
          "node-http | flight.js | this.generation === generation | false",
          "python | _flight.py | self.generation == attempt.generation | False")],

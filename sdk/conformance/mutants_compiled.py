@@ -122,7 +122,7 @@ MUTANTS = {
          'java-http | Flight.java | equals(ErrorCode.OVERLOADED) | equals("")'),
         ("failures together move it once", "go-http | flight.go | c.turn == a.turn | true",
          "java-http | Engine.java | steering.turn == attempt.turn | true")],
-    "clients_leave_a_cut_off_node_behind_one_address": [
+    "connections_are_replaced_sparingly_and_closed": [
         ("failing connections are replaced",
          "go-http | flight.go | c.transport == a.transport | false",
          "java-http | Engine.java | transport.renew(attempt); | ")],

@@ -79,20 +79,6 @@ def component(member: Schema, required: bool) -> str:
     return spell(member, (required or spell(member) == "Boolean") and not is_nullable(member))
 
 
-def released_constructors(name: str, schema: Schema) -> Iterator[str]:
-    """Programs that construct a record, for example in their tests, pass the released members."""
-    kinds = {field: component(member, required) for field, member, required, _ in members(schema)}
-    for line in (TOP / "sdk/generator/java_records.txt").read_text().splitlines():
-        owner, *fields = line.split()
-        if owner == name and fields != list(kinds):
-            given = ", ".join(f"{kinds[field]}\0{camel(field)}" for field in fields)
-            passed = ", ".join(camel(field) if field in fields else ABSENT.get(kind, "null")
-                               for field, kind in kinds.items())
-            yield ("\n  /** Takes the members of an earlier release. The others are absent. */\n"
-                   + fill(f"public {name}({given}) {{", "  ").replace("\0", " ")
-                   + fill(f"this({passed});", "    ") + "  }\n")
-
-
 def record(name: str, summary: str, schema: Schema) -> Iterator[str]:
     components = []
     for field, member, required, _ in members(schema):
@@ -102,8 +88,7 @@ def record(name: str, summary: str, schema: Schema) -> Iterator[str]:
         f"param {camel(field)} {describe(member)}" for field, member, _, text in members(schema)
         if text])
     parent = " implements Event" * (name in EVENTS)
-    body = "".join(released_constructors(name, schema))
-    body += ENDED_METHOD if name == "PaymentBatchResult" else ""
+    body = ENDED_METHOD if name == "PaymentBatchResult" else ""
     yield f"public record {name}({','.join(components)}){parent} {{{body}}}\n"
 
 

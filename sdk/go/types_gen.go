@@ -1075,7 +1075,7 @@ type Mandate struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	// ChangedSeq: seq of its latest update, or of its creation
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
 }
 
@@ -1115,7 +1115,7 @@ type Rule struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	// ChangedSeq: seq of its latest update, or of its creation
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// CountsForced: true: it counts forced payments and captures, but never refuses or delays them
 	CountsForced bool `json:"counts_forced,omitempty"`
@@ -1708,7 +1708,7 @@ type MandateCreateResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	// ChangedSeq: seq of its latest update, or of its creation
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
@@ -1752,7 +1752,7 @@ type MandateEndResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	// ChangedSeq: seq of its latest update, or of its creation
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
@@ -1801,7 +1801,7 @@ type RuleCreateResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	// ChangedSeq: seq of its latest update, or of its creation
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// CountsForced: true: it counts forced payments and captures, but never refuses or delays them
 	CountsForced bool `json:"counts_forced,omitempty"`
@@ -1853,7 +1853,7 @@ type RuleEndResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	// ChangedSeq: seq of its latest update, or of its creation
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// CountsForced: true: it counts forced payments and captures, but never refuses or delays them
 	CountsForced bool `json:"counts_forced,omitempty"`
@@ -1947,7 +1947,7 @@ type MandateUpdateResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	// ChangedSeq: seq of its latest update, or of its creation
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
@@ -1996,7 +1996,7 @@ type RuleUpdateResult struct {
 	Ended bool `json:"ended"`
 	// CreatedSeq: seq of its creation
 	CreatedSeq int64 `json:"created_seq"`
-	// ChangedSeq: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+	// ChangedSeq: seq of its latest update, or of its creation
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
 	// CountsForced: true: it counts forced payments and captures, but never refuses or delays them
 	CountsForced bool `json:"counts_forced,omitempty"`

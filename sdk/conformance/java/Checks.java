@@ -45,7 +45,6 @@ final class Checks {
     aStoredPaymentIsReplayed(client);
     callbacksMayBlock(client);
     restoringRejectsAnotherKind();
-    releasedConstructorsRemain();
     decimalsAreNeverRounded();
     tasksOfTheCommonPoolMayBlock(client.withTimeout(Duration.ofSeconds(20)));
     callersThatLeaveHoldUpNoOthers(client);
@@ -122,14 +121,6 @@ final class Checks {
     fails(bad, "field lower", () -> new PayParams(payment().toJson().put("lower", "x")));
     fails(bad, "field amount", () -> new RefundAllParams(stored));
     fails(bad, "field hold_seconds", () -> new PayParams(payment().toJson().put("hold_seconds", 9)));
-  }
-
-  private static void releasedConstructorsRemain() {
-    BigInteger one = BigInteger.ONE;
-    LegResult leg = new LegResult("a", "b", one, "EUR", null, null, null, null, null, null, null,
-        null, one, BigInteger.TEN);
-    equal(List.of(one, BigInteger.TEN), List.of(leg.captured(), leg.refunded()));
-    equal(true, leg.lowered() == null && leg.excess() == null);
   }
 
   private static void decimalsAreNeverRounded() {

@@ -41,10 +41,8 @@ class Call:
         if method in BOUND_TO_A_CONNECTION:
             raise ValueError(f"{method} cannot be called directly; use the option key or follow()")
         self.method, fields = method, checked(method, fields)
-        # final=False only turns off the warning about a provisional result. Older nodes reject it.
-        self.warns = fields.get("final") is not False
-        self.params = encode(fields if self.warns else {
-            name: value for name, value in fields.items() if name != "final"})
+        self.warns = fields.get("final") is not False  # about a provisional result
+        self.params = encode(fields)
         if len(self.params) > PARAMS_BYTES_MAX:
             raise ValueError(f"{method} has {len(self.params)} bytes of parameters; "
                              "the limit is 4 MiB")

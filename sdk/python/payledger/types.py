@@ -621,7 +621,7 @@ class Mandate(_Mandate, total=False):
     restores_unapproved: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
-    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    #: seq of its latest update, or of its creation
     changed_seq: int
 
 
@@ -663,7 +663,7 @@ class Rule(_Rule, total=False):
     available: int
     #: rule.list with account: when the limit resets; null: never
     resets_at: str | None
-    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    #: seq of its latest update, or of its creation
     changed_seq: int
     #: true: it counts forced payments and captures, but never refuses or delays them
     counts_forced: bool
@@ -1805,7 +1805,7 @@ class MandateCreateResult(_MandateCreateResult, total=False):
     restores_unapproved: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
-    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    #: seq of its latest update, or of its creation
     changed_seq: int
 
 
@@ -1851,7 +1851,7 @@ class MandateEndResult(_MandateEndResult, total=False):
     restores_unapproved: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
-    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    #: seq of its latest update, or of its creation
     changed_seq: int
 
 
@@ -1901,7 +1901,7 @@ class RuleCreateResult(_RuleCreateResult, total=False):
     available: int
     #: rule.list with account: when the limit resets; null: never
     resets_at: str | None
-    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    #: seq of its latest update, or of its creation
     changed_seq: int
     #: true: it counts forced payments and captures, but never refuses or delays them
     counts_forced: bool
@@ -1955,7 +1955,7 @@ class RuleEndResult(_RuleEndResult, total=False):
     available: int
     #: rule.list with account: when the limit resets; null: never
     resets_at: str | None
-    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    #: seq of its latest update, or of its creation
     changed_seq: int
     #: true: it counts forced payments and captures, but never refuses or delays them
     counts_forced: bool
@@ -2048,7 +2048,7 @@ class MandateUpdateResult(_MandateUpdateResult, total=False):
     restores_unapproved: bool
     #: the user who delegated the permission; omitted if an administrator granted it
     giver: str
-    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    #: seq of its latest update, or of its creation
     changed_seq: int
 
 
@@ -2098,7 +2098,7 @@ class RuleUpdateResult(_RuleUpdateResult, total=False):
     available: int
     #: rule.list with account: when the limit resets; null: never
     resets_at: str | None
-    #: seq of its latest update, or of its creation; releases before 0.5.0 omit it
+    #: seq of its latest update, or of its creation
     changed_seq: int
     #: true: it counts forced payments and captures, but never refuses or delays them
     counts_forced: bool

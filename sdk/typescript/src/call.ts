@@ -44,9 +44,8 @@ export class Call {
       throw new (typeof id === 'string' ? RangeError : TypeError)(
         'id must be a UUID: create one with newId() and store it before paying')
     }
-    // `final: false` only turns the warning off. Older nodes reject it.
     this.warns = fields.final !== false
-    this.params = JSON.stringify(this.warns ? fields : { ...fields, final: undefined })
+    this.params = JSON.stringify(fields)
     this.bytes = byteLength(this.params)
     if (this.bytes > PARAMS_BYTES_MAX) {
       throw new RangeError(`${method} has ${this.bytes} bytes of parameters; the limit is 4 MiB`)

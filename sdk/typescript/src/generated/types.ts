@@ -566,7 +566,7 @@ export interface Mandate {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  /** seq of its latest update, or of its creation */
   changed_seq?: number
 }
 
@@ -605,7 +605,7 @@ export interface Rule {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  /** seq of its latest update, or of its creation */
   changed_seq?: number
   /** true: it counts forced payments and captures, but never refuses or delays them */
   counts_forced?: boolean
@@ -1648,7 +1648,7 @@ export interface MandateCreateResult {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  /** seq of its latest update, or of its creation */
   changed_seq?: number
   /** sequence number */
   seq: number
@@ -1691,7 +1691,7 @@ export interface MandateEndResult {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  /** seq of its latest update, or of its creation */
   changed_seq?: number
   /** sequence number */
   seq: number
@@ -1738,7 +1738,7 @@ export interface RuleCreateResult {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  /** seq of its latest update, or of its creation */
   changed_seq?: number
   /** true: it counts forced payments and captures, but never refuses or delays them */
   counts_forced?: boolean
@@ -1789,7 +1789,7 @@ export interface RuleEndResult {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  /** seq of its latest update, or of its creation */
   changed_seq?: number
   /** true: it counts forced payments and captures, but never refuses or delays them */
   counts_forced?: boolean
@@ -1876,7 +1876,7 @@ export interface MandateUpdateResult {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  /** seq of its latest update, or of its creation */
   changed_seq?: number
   /** sequence number */
   seq: number
@@ -1923,7 +1923,7 @@ export interface RuleUpdateResult {
   ended: boolean
   /** seq of its creation */
   created_seq: number
-  /** seq of its latest update, or of its creation; releases before 0.5.0 omit it */
+  /** seq of its latest update, or of its creation */
   changed_seq?: number
   /** true: it counts forced payments and captures, but never refuses or delays them */
   counts_forced?: boolean

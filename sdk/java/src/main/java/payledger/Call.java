@@ -50,7 +50,7 @@ final class Call {
     ObjectNode fields = Omissions.checked(method, given);
     this.method = method;
     warns = fields.path("final").asBoolean(true);
-    params = Json.write(warns ? fields : fields.deepCopy().without("final")); // older nodes lack it
+    params = Json.write(fields);
     if (params.length > PARAMS_BYTES_MAX) {
       throw new IllegalArgumentException(
           method + " has " + params.length + " bytes of parameters; the limit is 4 MiB");

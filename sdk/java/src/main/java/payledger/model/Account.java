@@ -65,15 +65,4 @@ public record Account(
     @JsonProperty("expires_at") Instant expiresAt,
     @JsonProperty("expires_to") String expiresTo,
     @JsonProperty("expiring") BigInteger expiring,
-    @JsonProperty("next_expiry") Instant nextExpiry) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public Account(String id, String currency, int scale, String normal, String state,
-      Overdraft overdraft, String tier, BigInteger posted, BigInteger held, BigInteger available,
-      BigInteger debitsPosted, BigInteger creditsPosted, BigInteger debitsHeld,
-      BigInteger creditsHeld, long entries, Long changedSeq, Long metadataSeq, ObjectNode metadata,
-      boolean metadataErased, long openedSeq, Instant openedAt) {
-    this(id, currency, scale, normal, state, overdraft, tier, posted, held, available, debitsPosted,
-        creditsPosted, debitsHeld, creditsHeld, entries, changedSeq, metadataSeq, metadata,
-        metadataErased, openedSeq, openedAt, null, null, null, null, null, null);
-  }
-}
+    @JsonProperty("next_expiry") Instant nextExpiry) {}

@@ -76,17 +76,4 @@ public record AccountGetResult(
     @JsonProperty("term") long term,
     @JsonProperty("time") Instant time,
     @JsonProperty("provisional") boolean provisional,
-    @JsonProperty("warning") String warning) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public AccountGetResult(String id, String currency, int scale, String normal, String state,
-      Overdraft overdraft, String tier, BigInteger posted, BigInteger held, BigInteger available,
-      BigInteger debitsPosted, BigInteger creditsPosted, BigInteger debitsHeld,
-      BigInteger creditsHeld, long entries, Long changedSeq, Long metadataSeq, ObjectNode metadata,
-      boolean metadataErased, long openedSeq, Instant openedAt, long seq, long term, Instant time,
-      boolean provisional, String warning) {
-    this(id, currency, scale, normal, state, overdraft, tier, posted, held, available, debitsPosted,
-        creditsPosted, debitsHeld, creditsHeld, entries, changedSeq, metadataSeq, metadata,
-        metadataErased, openedSeq, openedAt, null, null, null, null, null, null, seq, term, time,
-        provisional, warning);
-  }
-}
+    @JsonProperty("warning") String warning) {}

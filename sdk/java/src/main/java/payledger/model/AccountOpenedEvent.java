@@ -45,12 +45,4 @@ public record AccountOpenedEvent(
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
-    @JsonProperty("time") Instant time) implements Event {
-  /** Takes the members of an earlier release. The others are absent. */
-  public AccountOpenedEvent(String cursor, String type, String id, String currency, String normal,
-      Overdraft overdraft, ObjectNode metadata, boolean metadataErased, String tier, String by,
-      long seq, long term, Instant time) {
-    this(cursor, type, id, currency, normal, overdraft, metadata, metadataErased, tier, null, null,
-        null, null, by, seq, term, time);
-  }
-}
+    @JsonProperty("time") Instant time) implements Event {}

@@ -75,17 +75,4 @@ public record AccountUpdateResult(
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
     @JsonProperty("time") Instant time,
-    @JsonProperty("replayed") boolean replayed) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public AccountUpdateResult(String id, String currency, int scale, String normal, String state,
-      Overdraft overdraft, String tier, BigInteger posted, BigInteger held, BigInteger available,
-      BigInteger debitsPosted, BigInteger creditsPosted, BigInteger debitsHeld,
-      BigInteger creditsHeld, long entries, long changedSeq, Long metadataSeq, ObjectNode metadata,
-      boolean metadataErased, long openedSeq, Instant openedAt, long seq, long term, Instant time,
-      boolean replayed) {
-    this(id, currency, scale, normal, state, overdraft, tier, posted, held, available, debitsPosted,
-        creditsPosted, debitsHeld, creditsHeld, entries, changedSeq, metadataSeq, metadata,
-        metadataErased, openedSeq, openedAt, null, null, null, null, null, null, seq, term, time,
-        replayed);
-  }
-}
+    @JsonProperty("replayed") boolean replayed) {}

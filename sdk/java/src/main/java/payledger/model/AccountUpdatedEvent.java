@@ -36,12 +36,4 @@ public record AccountUpdatedEvent(
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
-    @JsonProperty("time") Instant time) implements Event {
-  /** Takes the members of an earlier release. The others are absent. */
-  public AccountUpdatedEvent(String cursor, String type, String id, String state,
-      Overdraft overdraft, ObjectNode metadata, boolean metadataErased, String tier, String by,
-      long seq, long term, Instant time) {
-    this(cursor, type, id, state, overdraft, metadata, metadataErased, tier, null, by, seq, term,
-        time);
-  }
-}
+    @JsonProperty("time") Instant time) implements Event {}

@@ -60,26 +60,4 @@ public record ClusterStatusResult(
     @JsonProperty("counters") Map<String, Long> counters,
     @JsonProperty("backup") NewestBackup backup,
     @JsonProperty("backup_check") BackupCheck backupCheck,
-    @JsonProperty("off_site") OffSiteCopy offSite) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public ClusterStatusResult(String cluster, String clusterId, String version, long level,
-      long levelKnown, long node, Long leader, long term, boolean ready, String reason,
-      String summary, boolean paymentsAccepted, long members, long up, long spare, boolean closed,
-      List<Problem> problems, RecentErrors errorsLastMinute, List<NodeStatus> nodes, Map<String,
-      Long> counters, NewestBackup backup) {
-    this(cluster, clusterId, version, level, levelKnown, node, leader, term, ready, reason, summary,
-        paymentsAccepted, members, up, spare, closed, problems, errorsLastMinute, nodes, counters,
-        backup, null, null);
-  }
-
-  /** Takes the members of an earlier release. The others are absent. */
-  public ClusterStatusResult(String cluster, String clusterId, String version, long level,
-      long levelKnown, long node, Long leader, long term, boolean ready, String reason,
-      String summary, boolean paymentsAccepted, long members, long up, long spare, boolean closed,
-      List<Problem> problems, RecentErrors errorsLastMinute, List<NodeStatus> nodes, Map<String,
-      Long> counters, NewestBackup backup, BackupCheck backupCheck) {
-    this(cluster, clusterId, version, level, levelKnown, node, leader, term, ready, reason, summary,
-        paymentsAccepted, members, up, spare, closed, problems, errorsLastMinute, nodes, counters,
-        backup, backupCheck, null);
-  }
-}
+    @JsonProperty("off_site") OffSiteCopy offSite) {}

@@ -41,13 +41,4 @@ public record LegResult(
     @JsonProperty("captured") BigInteger captured,
     @JsonProperty("refunded") BigInteger refunded,
     @JsonProperty("lowered") BigInteger lowered,
-    @JsonProperty("excess") BigInteger excess) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public LegResult(String debit, String credit, BigInteger amount, String currency,
-      BigInteger debitBalance, BigInteger creditBalance, Long debitEntry, Long creditEntry,
-      BigInteger debitHeld, BigInteger creditHeld, BigInteger asked, BigInteger raised,
-      BigInteger captured, BigInteger refunded) {
-    this(debit, credit, amount, currency, debitBalance, creditBalance, debitEntry, creditEntry,
-        debitHeld, creditHeld, asked, raised, captured, refunded, null, null);
-  }
-}
+    @JsonProperty("excess") BigInteger excess) {}

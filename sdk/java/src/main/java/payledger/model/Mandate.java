@@ -26,7 +26,7 @@ import java.time.Instant;
  * @param resetsAt when the limit resets; null: never
  * @param ended true: it is no longer active
  * @param createdSeq seq of its creation
- * @param changedSeq seq of its latest update, or of its creation; releases before 0.5.0 omit it
+ * @param changedSeq seq of its latest update, or of its creation
  */
 public record Mandate(
     @JsonProperty("id") String id,
@@ -44,12 +44,4 @@ public record Mandate(
     @JsonProperty("resets_at") @JsonInclude Instant resetsAt,
     @JsonProperty("ended") boolean ended,
     @JsonProperty("created_seq") long createdSeq,
-    @JsonProperty("changed_seq") Long changedSeq) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public Mandate(String id, String holder, String debit, String credit, String currency,
-      BigInteger max, String per, boolean restores, boolean restoresUnapproved, String giver,
-      Instant until, BigInteger available, Instant resetsAt, boolean ended, long createdSeq) {
-    this(id, holder, debit, credit, currency, max, per, restores, restoresUnapproved, giver, until,
-        available, resetsAt, ended, createdSeq, null);
-  }
-}
+    @JsonProperty("changed_seq") Long changedSeq) {}

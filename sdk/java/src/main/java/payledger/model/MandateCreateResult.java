@@ -26,7 +26,7 @@ import java.time.Instant;
  * @param resetsAt when the limit resets; null: never
  * @param ended true: it is no longer active
  * @param createdSeq seq of its creation
- * @param changedSeq seq of its latest update, or of its creation; releases before 0.5.0 omit it
+ * @param changedSeq seq of its latest update, or of its creation
  * @param seq sequence number
  * @param term Raft term
  * @param time ledger time
@@ -52,13 +52,4 @@ public record MandateCreateResult(
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
     @JsonProperty("time") Instant time,
-    @JsonProperty("replayed") boolean replayed) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public MandateCreateResult(String id, String holder, String debit, String credit, String currency,
-      BigInteger max, String per, boolean restores, boolean restoresUnapproved, String giver,
-      Instant until, BigInteger available, Instant resetsAt, boolean ended, long createdSeq,
-      long seq, long term, Instant time, boolean replayed) {
-    this(id, holder, debit, credit, currency, max, per, restores, restoresUnapproved, giver, until,
-        available, resetsAt, ended, createdSeq, null, seq, term, time, replayed);
-  }
-}
+    @JsonProperty("replayed") boolean replayed) {}

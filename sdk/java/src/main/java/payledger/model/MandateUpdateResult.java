@@ -26,7 +26,7 @@ import java.time.Instant;
  * @param resetsAt when the limit resets; null: never
  * @param ended true: it is no longer active
  * @param createdSeq seq of its creation
- * @param changedSeq seq of its latest update, or of its creation; releases before 0.5.0 omit it
+ * @param changedSeq seq of its latest update, or of its creation
  * @param seq sequence number
  * @param term Raft term
  * @param time ledger time

@@ -69,16 +69,4 @@ public record Payment(
     @JsonProperty("effective_at") Instant effectiveAt,
     @JsonProperty("reference") String reference,
     @JsonProperty("metadata") ObjectNode metadata,
-    @JsonProperty("metadata_erased") boolean metadataErased) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public Payment(UUID id, String kind, UUID original, boolean force, boolean keep,
-      boolean allCaptures, Long pendingSeq, List<Approval> approvals, Instant endsAt,
-      String originalReference, String status, long seq, long term, Instant time,
-      List<LegResult> legs, String by, List<AccountBalance> balances, RpcError error,
-      BigInteger total, List<Condition> conditions, Instant validUntil, Instant effectiveAt,
-      String reference, ObjectNode metadata, boolean metadataErased) {
-    this(id, kind, original, force, keep, allCaptures, false, null, pendingSeq, approvals, endsAt,
-        originalReference, status, seq, term, time, legs, by, balances, error, total, conditions,
-        validUntil, effectiveAt, reference, metadata, metadataErased);
-  }
-}
+    @JsonProperty("metadata_erased") boolean metadataErased) {}

@@ -48,13 +48,4 @@ public record PaymentCreateResult(
     @JsonProperty("time") Instant time,
     @JsonProperty("replayed") boolean replayed,
     @JsonProperty("balances") List<AccountBalance> balances,
-    @JsonProperty("legs") List<LegResult> legs) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public PaymentCreateResult(UUID id, String kind, UUID original, boolean force, boolean keep,
-      boolean allCaptures, Long pendingSeq, List<Approval> approvals, Instant endsAt, String status,
-      long seq, long term, Instant time, boolean replayed, List<AccountBalance> balances,
-      List<LegResult> legs) {
-    this(id, kind, original, force, keep, allCaptures, false, null, pendingSeq, approvals, endsAt,
-        status, seq, term, time, replayed, balances, legs);
-  }
-}
+    @JsonProperty("legs") List<LegResult> legs) {}

@@ -30,11 +30,4 @@ public record PeriodChangedEvent(
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
-    @JsonProperty("time") Instant time) implements Event {
-  /** Takes the members of an earlier release. The others are absent. */
-  public PeriodChangedEvent(String cursor, String type, Instant closedBefore, Long windowSeconds,
-      String zone, Long futureSeconds, String by, long seq, long term, Instant time) {
-    this(cursor, type, closedBefore, windowSeconds, zone, futureSeconds, false, by, seq, term,
-        time);
-  }
-}
+    @JsonProperty("time") Instant time) implements Event {}

@@ -32,11 +32,4 @@ public record PeriodGetResult(
     @JsonProperty("date_expiries") boolean dateExpiries,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
-    @JsonProperty("time") Instant time) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public PeriodGetResult(Instant closedBefore, long windowSeconds, long changedSeq,
-      Long futureSeconds, String zone, Long zoneSeq, long seq, long term, Instant time) {
-    this(closedBefore, windowSeconds, changedSeq, futureSeconds, zone, zoneSeq, false, seq, term,
-        time);
-  }
-}
+    @JsonProperty("time") Instant time) {}

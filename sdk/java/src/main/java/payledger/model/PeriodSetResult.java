@@ -34,12 +34,4 @@ public record PeriodSetResult(
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
     @JsonProperty("time") Instant time,
-    @JsonProperty("replayed") boolean replayed) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public PeriodSetResult(Instant closedBefore, long windowSeconds, long changedSeq,
-      Long futureSeconds, String zone, Long zoneSeq, long seq, long term, Instant time,
-      boolean replayed) {
-    this(closedBefore, windowSeconds, changedSeq, futureSeconds, zone, zoneSeq, false, seq, term,
-        time, replayed);
-  }
-}
+    @JsonProperty("replayed") boolean replayed) {}

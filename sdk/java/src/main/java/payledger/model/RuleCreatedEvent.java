@@ -54,13 +54,4 @@ public record RuleCreatedEvent(
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
-    @JsonProperty("time") Instant time) implements Event {
-  /** Takes the members of an earlier release. The others are absent. */
-  public RuleCreatedEvent(String cursor, String type, String id, String debit, String currency,
-      BigInteger max, String credit, String per, List<String> approvers, Long need,
-      Long withinSeconds, boolean restores, boolean exemptForced, String tier,
-      boolean restoresUnapproved, String by, long seq, long term, Instant time) {
-    this(cursor, type, id, debit, currency, max, credit, per, approvers, need, withinSeconds,
-        restores, exemptForced, tier, restoresUnapproved, false, false, by, seq, term, time);
-  }
-}
+    @JsonProperty("time") Instant time) implements Event {}

@@ -28,7 +28,7 @@ import java.util.List;
  * @param resetsAt rule.list with account: when the limit resets; null: never
  * @param ended true: it is no longer active
  * @param createdSeq seq of its creation
- * @param changedSeq seq of its latest update, or of its creation; releases before 0.5.0 omit it
+ * @param changedSeq seq of its latest update, or of its creation
  * @param countsForced true: it counts forced payments and captures, but never refuses or delays
  *     them
  * @param countsAllTiers true: it counts payments in every tier, and refuses only in its own
@@ -61,15 +61,4 @@ public record RuleEndResult(
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
     @JsonProperty("time") Instant time,
-    @JsonProperty("replayed") boolean replayed) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public RuleEndResult(String id, String debit, String credit, String currency, BigInteger max,
-      String per, List<String> approvers, Long need, Long withinSeconds, boolean restores,
-      boolean restoresUnapproved, boolean exemptForced, String tier, BigInteger available,
-      Instant resetsAt, boolean ended, long createdSeq, long seq, long term, Instant time,
-      boolean replayed) {
-    this(id, debit, credit, currency, max, per, approvers, need, withinSeconds, restores,
-        restoresUnapproved, exemptForced, tier, available, resetsAt, ended, createdSeq, null, false,
-        false, seq, term, time, replayed);
-  }
-}
+    @JsonProperty("replayed") boolean replayed) {}

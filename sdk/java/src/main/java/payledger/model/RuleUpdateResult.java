@@ -28,7 +28,7 @@ import java.util.List;
  * @param resetsAt rule.list with account: when the limit resets; null: never
  * @param ended true: it is no longer active
  * @param createdSeq seq of its creation
- * @param changedSeq seq of its latest update, or of its creation; releases before 0.5.0 omit it
+ * @param changedSeq seq of its latest update, or of its creation
  * @param countsForced true: it counts forced payments and captures, but never refuses or delays
  *     them
  * @param countsAllTiers true: it counts payments in every tier, and refuses only in its own

@@ -39,12 +39,4 @@ public record Simulated(
     @JsonProperty("ends_at") Instant endsAt,
     @JsonProperty("replayed") boolean replayed,
     @JsonProperty("balances") List<AccountBalance> balances,
-    @JsonProperty("legs") List<LegResult> legs) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public Simulated(String would, RpcError error, String kind, UUID original, boolean force,
-      boolean keep, boolean allCaptures, List<Approval> approvals, Instant endsAt, boolean replayed,
-      List<AccountBalance> balances, List<LegResult> legs) {
-    this(would, error, kind, original, force, keep, allCaptures, false, null, approvals, endsAt,
-        replayed, balances, legs);
-  }
-}
+    @JsonProperty("legs") List<LegResult> legs) {}

@@ -48,12 +48,4 @@ public record StatementLine(
     @JsonProperty("metadata") ObjectNode metadata,
     @JsonProperty("metadata_erased") boolean metadataErased,
     @JsonProperty("original_metadata") ObjectNode originalMetadata,
-    @JsonProperty("original_metadata_erased") boolean originalMetadataErased) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public StatementLine(long seq, Instant time, Instant effectiveAt, UUID payment, String kind,
-      UUID original, String originalReference, String reference, BigInteger debits,
-      BigInteger credits, BigInteger posted, String counterpart) {
-    this(seq, time, effectiveAt, payment, kind, original, originalReference, reference, debits,
-        credits, posted, counterpart, null, null, null, false, null, false);
-  }
-}
+    @JsonProperty("original_metadata_erased") boolean originalMetadataErased) {}

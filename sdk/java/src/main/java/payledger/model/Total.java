@@ -24,10 +24,4 @@ public record Total(
     @JsonProperty("debits_held") BigInteger debitsHeld,
     @JsonProperty("credits_held") BigInteger creditsHeld,
     @JsonProperty("accounts") long accounts,
-    @JsonProperty("posted_before") BigInteger postedBefore) {
-  /** Takes the members of an earlier release. The others are absent. */
-  public Total(String currency, int scale, BigInteger debitsPosted, BigInteger creditsPosted,
-      BigInteger debitsHeld, BigInteger creditsHeld, long accounts) {
-    this(currency, scale, debitsPosted, creditsPosted, debitsHeld, creditsHeld, accounts, null);
-  }
-}
+    @JsonProperty("posted_before") BigInteger postedBefore) {}
