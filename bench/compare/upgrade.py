@@ -1,16 +1,14 @@
-"""`bench/run upgrade`: a large cluster of an earlier release, in which one follower is replaced,
+"""`bench/run upgrade`: a large cluster of the last release, in which one follower is replaced,
 then rebuilt by this build, and then restarted with it."""
 
 import asyncio
 
-from . import catch_up, figures, payledger, report, rounds
+from . import catch_up, figures, payledger, report
 from .drivers import Result
 from .loads import ORDERS
 from .payledger import Payledger
 from .state import time_to_ready
 from .workspace import Wrong
-
-LONG_LOG = "snapshot_trailing = 65536"  # an upgrade from before 0.3.0 needs it
 
 
 def run(system: Payledger, build: str, orders: int) -> Result:
@@ -19,7 +17,6 @@ def run(system: Payledger, build: str, orders: int) -> Result:
     system.open(ORDERS.accounts)
     catch_up.store_orders(system, orders)
     found: Result = {"stored": system.stored(), **catch_up.replace(system)}
-    catch_up.restart_with(system, LONG_LOG)
     cluster.build = build
     with catch_up.spared_follower(system) as follower:
         calm = catch_up.steady_load(system)
@@ -31,8 +28,6 @@ def run(system: Payledger, build: str, orders: int) -> Result:
             found["ready_s"] = time_to_ready(system, follower)
     if "switched to the rebuilt ledger" not in cluster.log_text(follower):
         raise Wrong(f"node {follower} did not switch: {cluster.tails()}")
-    if "a whole copy of its ledger" in cluster.log_text(follower):
-        rounds.say(f"node {follower} needed a state transfer: {cluster.tails()}")
     return found
 
 
