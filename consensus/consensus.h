@@ -44,7 +44,10 @@ static inline uint32_t consensus_era(uint64_t term)
     return term / RAFT_FORCED_TERMS < INT16_MAX ? (uint32_t)(term / RAFT_FORCED_TERMS) : INT16_MAX;
 }
 
-/* What a handshake says about its sender. Releases up to 0.5.0 say nothing: {0}. */
+/* The oldest release that may run beside this one. Handshakes cannot tell it from 0.6.0. */
+#define PEER_RELEASE_OLDEST "0.6.3"
+
+/* What a handshake says about its sender. */
 struct consensus_standing {
     uint64_t member_index; /* of its newest committed members if they list it, or else 0 */
     uint32_t era;          /* of its last log entry; before Raft runs, a lower bound */

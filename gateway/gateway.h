@@ -36,7 +36,7 @@ enum shared_setting {
     SHARED_COUNT
 };
 
-/* What a node reports about its links and settings. Releases up to 0.3.0 send none of it. */
+/* What a node reports about its links and settings. */
 struct node_report {
     uint64_t ledger_ms; /* ledger time of the last entry that it applied */
     uint32_t faults_count;

@@ -300,7 +300,4 @@ bool ledger_has_oversized(struct ledger *ledger, const struct command *command);
  * thread. STATUS_NOT_FOUND where no applied entry ends there. */
 enum status MUST_CHECK ledger_digest_at(struct ledger *ledger, uint64_t seq, struct digest *digest);
 
-/* A compact copy of the committed state to a descriptor. Any thread; blocks. */
-enum status MUST_CHECK ledger_copy(struct ledger *ledger, int fd);
-
 #endif

@@ -98,7 +98,6 @@ static void statement_line(void *data, const struct value *line)
     }
 }
 
-/* Only the given options are sent, because older nodes reject them. */
 static void options_write(const struct statement *statement, struct json_writer *writer)
 {
     if (statement->newest_first) {

@@ -173,16 +173,6 @@ static void reference_prefix_read(struct fields *fields, struct query *query)
     }
 }
 
-/* The first release listed newest first, and its cursor was only the seq of the last payment. */
-static bool cursor_is_bare(const struct fields *fields, const struct query *query)
-{
-    if (fields->code != CODE_OK || !fields_has(fields, LIST_CURSOR) || query->oldest_first) {
-        return false;
-    }
-    const struct text text = value_text(fields->values[LIST_CURSOR]);
-    return memchr(text.data, '-', text.size) == NULL;
-}
-
 static enum code list_parse(const struct value *params, struct call *call, bool *immediate,
                             struct failure *failure)
 {
@@ -208,7 +198,7 @@ static enum code list_parse(const struct value *params, struct call *call, bool 
     fields_integer(&fields, LIST_LIMIT, 1, LIST_ITEMS_MAX, &limit);
     fields_read_mode(&fields, LIST_MIN_SEQ, call);
     fields_final(&fields, call);
-    if (call->query.kind == QUERY_PAYMENT_LIST && !cursor_is_bare(&fields, &call->query)) {
+    if (call->query.kind == QUERY_PAYMENT_LIST) {
         fields_span_cursor(&fields, LIST_CURSOR, call);
     } else {
         fields_cursor(&fields, LIST_CURSOR, &call->query.cursor);

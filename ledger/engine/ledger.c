@@ -301,8 +301,3 @@ enum status ledger_digest_at(struct ledger *ledger, uint64_t seq, struct digest 
     return status == STATUS_OK ? read_digest_at(ledger->txn, ledger->position.seq, seq, digest)
                                : status;
 }
-
-enum status ledger_copy(struct ledger *ledger, int fd)
-{
-    return store_copy(ledger->store, fd);
-}

@@ -17,7 +17,7 @@
 #include "ledger/rules/rights.h"
 #include "ledger/rules/sight.h"
 
-enum { GROUP_HEAD_BYTES_MAX = 4, LEG_FORM_BYTES_MAX = 48 /* if its accounts are numbers */ };
+enum { GROUP_HEAD_BYTES_MAX = 4 };
 
 /* What classifying a batch found. */
 struct survey {
@@ -30,9 +30,8 @@ struct survey {
     uint32_t unsent_legs; /* that the items' records have beyond those that were sent */
     uint64_t extra_rows;  /* of the new payments */
     bool is_limited;      /* both of these have a cap */
-    bool has_credit;
-    bool hopeless; /* a mismatch, or a replay of a payment that is refused or waits */
-    bool resent;   /* the latter */
+    bool hopeless;        /* a mismatch, or a replay of a payment that is refused or waits */
+    bool resent;          /* the latter */
     bool too_large;
     bool overloaded; /* its client's budget for long holds is overdrawn */
     /* An up_to amount depends on the effects of the items before it. A survey that meets a payment
@@ -163,7 +162,6 @@ static bool survey_item(struct ledger *ledger, const struct execution *execution
     classify_sender(view, execution->time_ns, command, item);
     /* Only its original says that credit pays it. Unexecuted, it would hide its legs. */
     survey->wants_effects |= !survey->executes && (has_effects || payment->use_expiring);
-    survey->has_credit |= payment->use_expiring;
     survey->is_limited = !request->simulated && (!request->checked || MUTANT("checks-have-caps")) &&
                          rights_payer(view, item->user) != NULL;
     const uint32_t legs = survey->is_limited ? item_legs(view, item, command) : 0;
@@ -233,26 +231,13 @@ static bool survey_run(struct ledger *ledger, struct pending *pending,
     return surveyed;
 }
 
-/* Does a group fit one entry, if it has so many legs and so many bytes more than scratch? */
-static bool group_fits(struct ledger *ledger, const struct survey *survey, uint32_t legs,
-                       size_t more)
+/* Does the group in scratch fit one entry? */
+static bool group_fits(struct ledger *ledger, const struct survey *survey)
 {
     return !survey->too_large &&
-           ledger->scratch.size + GROUP_HEAD_BYTES_MAX + more <=
-               ENTRY_BYTES_MAX - ENTRY_HEADER_BYTES &&
-           limits_counters_max(&ledger->overlay.view, legs, survey->hold_ends) <= OVERLAY_KEYS_MAX;
-}
-
-/*
- * Release 0.6.2 executes the items of a hopeless batch, which can give them more or longer legs. If
- * it may find the batch too large, it would dispute a check of it.
- */
-static bool check_is_safe(struct ledger *ledger, const struct survey *survey)
-{
-    const uint32_t legs = survey->has_credit ? survey->count * LEGS_MAX : survey->sides / 2;
-    return !survey->hopeless ||
-           group_fits(ledger, survey, legs,
-                      survey->wants_effects ? (size_t)legs * LEG_FORM_BYTES_MAX : 0);
+           ledger->scratch.size + GROUP_HEAD_BYTES_MAX <= ENTRY_BYTES_MAX - ENTRY_HEADER_BYTES &&
+           limits_counters_max(&ledger->overlay.view, survey->sides / 2, survey->hold_ends) <=
+               OVERLAY_KEYS_MAX;
 }
 
 struct expectation {
@@ -369,7 +354,7 @@ static enum place place_batch(struct ledger *ledger, struct pending *pending,
     const bool is_answered = survey->hopeless && !request->simulated &&
                              (survey->resent || request->checked || survey->wants_effects);
     if (survey->overloaded || survey->unsent_legs > ATOMIC_UNSENT_LEGS_MAX ||
-        (!is_answered && !group_fits(ledger, survey, survey->sides / 2, 0))) {
+        (!is_answered && !group_fits(ledger, survey))) {
         return batch_refuse(pending, items_before, request,
                             survey->overloaded ? CODE_OVERLOADED : CODE_BATCH_TOO_LARGE);
     }
@@ -417,7 +402,7 @@ static enum place place_checked(struct ledger *ledger, struct pending *pending,
     const enum place place = place_batch(ledger, pending, execution, request, survey);
     struct reader rest = request->rest;
     const size_t size = reader_left(&rest);
-    if (place != PLACE_DONE || pending->count != count_before || !check_is_safe(ledger, survey) ||
+    if (place != PLACE_DONE || pending->count != count_before ||
         check_append(ledger, pending, items_before, REQUEST_ATOMIC,
                      (struct text){(const char *)read_bytes(&rest, size), size})) {
         return place;

@@ -30,19 +30,11 @@ static const struct credit *credit_find(const struct credit_list *credits, uint6
     return NULL;
 }
 
-static const char DUE_MISFIT[] = "its due time does not fit its balance and its expiry";
-
-/*
- * Under a leader of release 0.5.0, a pending payment can hold money that its own legs will bring.
- * A node of that release takes this for a contradiction, and discards its ledger unless its peers
- * confirm the finding.
- */
-static bool held_fits(const struct scrub *scrub, const struct account *account)
+/* Under a leader of release 0.5.0, a pending payment could hold money that its own legs bring. */
+static bool held_fits(const struct account *account)
 {
-    const bool confirms = scrub->sought != NULL && strcmp(scrub->sought, DUE_MISFIT) == 0;
-    const u128 incoming = confirms ? 0 : account->credits_held;
     const i128 posted = account_posted(account);
-    return posted >= 0 && account_held(account) <= (u128)posted + incoming;
+    return posted >= 0 && account_held(account) <= (u128)posted + account->credits_held;
 }
 
 /* Only an expiry that was refused leaves an account with money outside the table. */
@@ -66,9 +58,8 @@ enum status scrub_expiring_account(struct scrub *scrub, const struct store_row *
     struct credit_list credits = {.count = 0};
     uint8_t key[DUE_KEY_BYTES];
     struct store_row found;
-    if (account->due_ns < 0 || !held_fits(scrub, account) ||
-        !due_fits(account, scrub->now.time_ns)) {
-        return scrub_wrong(scrub, row, DUE_MISFIT);
+    if (account->due_ns < 0 || !held_fits(account) || !due_fits(account, scrub->now.time_ns)) {
+        return scrub_wrong(scrub, row, "its due time does not fit its balance and its expiry");
     }
     enum status status = STATUS_OK;
     if (account->due_ns != 0) {

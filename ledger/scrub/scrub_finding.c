@@ -114,7 +114,6 @@ enum scrub_verdict scrub_again(struct ledger *ledger, const struct scrub_finding
     if (scrub_open(&scrub, ledger, row ? SCRUB_IN_PIECES : SCRUB_AT_ONCE) != STATUS_OK) {
         return SCRUB_UNCLEAR;
     }
-    scrub->sought = finding->what;
     const enum status status = row ? row_again(scrub, finding) : all_again(scrub);
     const bool same = status == STATUS_CORRUPT && scrub->contradicts &&
                       strcmp(scrub->finding.what, finding->what) == 0;

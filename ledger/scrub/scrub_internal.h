@@ -46,7 +46,6 @@ struct scrub {
      * only a later entry needs a look-up of the account. May be NULL. */
     uint64_t *entries;
     const struct scrub_known *known; /* may be NULL */
-    const char *sought;              /* in scrub_again: what the peer found; else NULL */
     uint64_t passed_over;            /* contradictions of the present pass */
     bool contradicts;                /* the last STATUS_CORRUPT was one: */
     struct scrub_finding finding;

@@ -469,9 +469,3 @@ enum status store_position(struct store_txn *txn, struct position *position)
     position->closed = rules.closed;
     return store_newest(txn, TABLE_USERS, &position->users_count);
 }
-
-enum status store_copy(struct store *store, int fd)
-{
-    assert(store != NULL && fd >= 0);
-    return store_status(mdb_env_copyfd2(store->env, fd, MDB_CP_COMPACT));
-}

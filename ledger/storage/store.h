@@ -184,12 +184,6 @@ enum status MUST_CHECK store_currency_code(struct store_txn *txn, uint32_t numbe
  * kept. */
 enum status MUST_CHECK store_digest(struct store_txn *txn, uint64_t seq, struct digest *digest);
 
-/*
- * Writes a compact copy of the newest committed state to a file descriptor (mdb_env_copyfd2 with
- * MDB_CP_COMPACT). Blocks; any thread; holds a read transaction meanwhile.
- */
-enum status MUST_CHECK store_copy(struct store *store, int fd);
-
 /* ---- walks: all rows of a table in the order of their keys (scrub.h) ----------------------- */
 
 struct store_row {

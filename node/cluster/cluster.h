@@ -35,9 +35,7 @@ void node_status(void *data, struct cluster_status *status);
 void node_metrics(void *data, struct buffer *out);
 
 /* ---- gossip_report.c */
-/* This node's report, and that of the sender of a status. */
 struct node_report gossip_report(const struct node *node, int64_t ledger_ns, uint64_t now_ns);
-struct node_report gossip_report_of(const struct link_status *status);
 /* Measure peer->trip_ms with the status messages to and from that peer. */
 void gossip_trip_tell(const struct peer_state *peer, uint64_t now_ns, struct link_status *status);
 void gossip_trip_hear(struct peer_state *peer, const struct link_status *status);
@@ -58,8 +56,6 @@ void handover_look(struct node *node, uint64_t now_ns);
 void handover_prefer(struct node *node, const struct cluster_status *status, uint64_t now_ns);
 /* The reachable peer with room whose ledger is furthest, and not far behind; 0: none. */
 uint32_t handover_heir(const struct node *node, uint64_t now_ns);
-/* Is the peer's disk or map below its reserve? */
-bool handover_peer_is_low(const struct node *node, const struct peer_state *peer);
 /* How long a new entry must wait, so that writes do not outrun the reports of free space. */
 uint64_t handover_write_delay_ms(const struct node *node);
 /* Each tick of a stop: transfers leadership. True: a successor leads, or none is needed. */

@@ -186,10 +186,16 @@ void gossip_on_status(struct node *node, uint32_t id, const struct link_status *
     if (address_read(status->client_address, address)) {
         memcpy(peer->client_address, address, sizeof(address));
     }
-    if (is_plain(status->version)) {
+    if (is_plain(status->version) && !text_equal(status->version, text_of(peer->version))) {
         assert(status->version.size < sizeof(peer->version));
         memcpy(peer->version, status->version.data, status->version.size);
         peer->version[status->version.size] = '\0';
+        if (strverscmp(peer->version, PEER_RELEASE_OLDEST) < 0) {
+            log_error(PART,
+                      "node %u runs %s, and only " PEER_RELEASE_OLDEST
+                      " may run beside this release: upgrade that node",
+                      peer->id, peer->version);
+        }
     }
     peer->status.client_address = text_of(peer->client_address);
     peer->status.peer_address = text_of(peer->peer_address);
@@ -244,23 +250,21 @@ static void node_fill_peer(const struct node *node, const struct peer_state *pee
                                  .level_known = peer->status.level_known,
                                  .lags = !peer->lag.is_near,
                                  .stopping = (peer->status.flags & PEER_STOPPING) != 0,
-                                 .low_storage = handover_peer_is_low(node, peer),
+                                 .low_storage = (peer->status.flags & PEER_LOW_STORAGE) != 0,
                                  .refuses = peer->status.room == ROOM_REFUSES,
                                  .has_other_history = fence_peer_differs(node, peer),
                                  .runs_twice = told_runs_twice(peer, now_ns)};
     const uint64_t heard_ns =
         peer->heard_at_ns == 0 ? node->gossip->problems.begun_ns : peer->heard_at_ns;
     out->silent_ns = heard_ns == 0 ? 0 : now_ns - heard_ns;
-    /* An older program does not tell it. */
-    out->takes_part = peer->status.counters_count <= METRIC_TAKES_PART ||
-                      peer->status.counters[METRIC_TAKES_PART] == 1;
+    out->takes_part = peer->heard_at_ns == 0 || peer->status.counters[METRIC_TAKES_PART] == 1;
     out->role = !out->reachable                       ? "unknown"
                 : peer->status.role == ROLE_LEADER    ? "leader"
                 : peer->status.role == ROLE_CANDIDATE ? "candidate"
                                                       : "follower";
     memcpy(out->client_address, peer->client_address, sizeof(out->client_address));
     memcpy(out->version, peer->version, sizeof(out->version));
-    out->report = gossip_report_of(&peer->status);
+    out->report = peer->status.report;
     out->counters_count = peer->status.counters_count;
     memcpy(out->counters, peer->status.counters, sizeof(out->counters));
 }

@@ -54,16 +54,6 @@ struct node_report gossip_report(const struct node *node, int64_t ledger_ns, uin
     return report;
 }
 
-struct node_report gossip_report_of(const struct link_status *status)
-{
-    struct node_report report = status->report;
-    if (report.settings_count == 0) { /* an older release reveals one setting */
-        report.settings[SHARED_CONFIRM_RESULTS] = (status->flags & PEER_CONFIRMS) != 0;
-        report.settings_count = SHARED_CONFIRM_RESULTS + 1;
-    }
-    return report;
-}
-
 void gossip_trip_tell(const struct peer_state *peer, uint64_t now_ns, struct link_status *status)
 {
     const bool is_current = peer->answers && peer->status.sent_ns != 0;

@@ -91,18 +91,6 @@ static void storage_publish(struct node *node)
     node->handover->is_measured = true;
 }
 
-bool handover_peer_is_low(const struct node *node, const struct peer_state *peer)
-{
-    const struct link_status *status = &peer->status;
-    if (status->flags != 0 || status->room == ROOM_ENOUGH) {
-        return (status->flags & PEER_LOW_STORAGE) != 0;
-    }
-    /* An older program reports the same when it is short of CPU time. */
-    const uint64_t map = status->counters[METRIC_LEDGER_MAP_BYTES];
-    return status->counters[METRIC_DISK_FREE] < node->config->disk_reserve_bytes ||
-           problems_map_is_short(map, map - status->counters[METRIC_LEDGER_BYTES]);
-}
-
 /* Would the next entry need a node that is below its reserve in order to be committed? */
 static bool quorum_is_low(const struct node *node, uint64_t now_ns)
 {
@@ -112,7 +100,7 @@ static bool quorum_is_low(const struct node *node, uint64_t now_ns)
         const struct peer_state *peer = &node->peers[i];
         if (peer_reachable(peer, now_ns) && !peer->is_guest) {
             heard++;
-            low += handover_peer_is_low(node, peer) ? 1 : 0;
+            low += (peer->status.flags & PEER_LOW_STORAGE) != 0 ? 1 : 0;
         }
     }
     return low > 0 && heard - low <= node_voters(node) / 2;

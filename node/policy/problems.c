@@ -148,14 +148,12 @@ static int64_t clock_off(const struct seen *seen, const struct cluster_node *nod
     return llabs(node->clock_offset_ns / NS_PER_MS);
 }
 
-/* Releases before 0.6.2 report only the ends, so their certificates count as long-lived. */
 static int64_t certificate_ends(const struct seen *seen, const struct cluster_node *node,
                                 char *text)
 {
     const int64_t own_s = (int64_t)node->counters[METRIC_CERTIFICATE_END_NODE];
     const int64_t ca_s = (int64_t)node->counters[METRIC_CERTIFICATE_END_CA];
-    const int64_t due_s = (int64_t)node->counters[METRIC_CERTIFICATE_DUE_END];
-    const struct tls_validity due = {due_s != 0 ? due_s : tls_first_end_s(own_s, ca_s),
+    const struct tls_validity due = {(int64_t)node->counters[METRIC_CERTIFICATE_DUE_END],
                                      (int64_t)node->counters[METRIC_CERTIFICATE_DUE_LIFETIME]};
     const bool is_ca = due.end_s == ca_s || due.end_s != own_s;
     const int64_t now_s = seen->now->wall_ns / NS_PER_SECOND;
@@ -326,7 +324,6 @@ static int64_t backup_bad(const struct seen *seen, const struct cluster_node *no
     return status != 0 ? 1 : 0;
 }
 
-/* Older releases do not say where a backup is, and get the benefit of the doubt. */
 static int64_t backup_same_disk(const struct seen *seen, const struct cluster_node *node,
                                 char *text)
 {
@@ -337,10 +334,7 @@ static int64_t backup_same_disk(const struct seen *seen, const struct cluster_no
            node->id);
     for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
         const struct cluster_node *other = &seen->status->nodes[i];
-        const bool tells = other->counters_count > METRIC_BACKUP_APART_TIME;
-        if (other->counters[tells ? METRIC_BACKUP_APART_TIME : METRIC_BACKUP_TIME] +
-                BACKUP_APART_S >=
-            newest_s) {
+        if (other->counters[METRIC_BACKUP_APART_TIME] + BACKUP_APART_S >= newest_s) {
             return 0;
         }
     }

@@ -156,17 +156,6 @@ void summary_write(const struct seen *seen, char *text)
     }
 }
 
-/* Older releases report whole seconds, which can differ by one for entries a moment apart. */
-static int64_t ledger_gap_s(const struct cluster_node *leader, const struct cluster_node *node)
-{
-    if (leader->report.ledger_ms != 0 && node->report.ledger_ms != 0) {
-        return (int64_t)(leader->report.ledger_ms - node->report.ledger_ms) / 1000;
-    }
-    const int64_t gap_s =
-        (int64_t)(leader->counters[METRIC_LEDGER_TIME] - node->counters[METRIC_LEDGER_TIME]);
-    return gap_s > 1 ? gap_s : 0;
-}
-
 void summary_count(struct problems *problems, const struct problems_now *now,
                    struct cluster_status *status)
 {
@@ -185,7 +174,7 @@ void summary_count(struct problems *problems, const struct problems_now *now,
             continue;
         }
         /* After a pause a single payment is a long time after the one before. */
-        const int64_t log_s = ledger_gap_s(leader, node);
+        const int64_t log_s = (int64_t)(leader->report.ledger_ms - node->report.ledger_ms) / 1000;
         const int64_t own_s = (int64_t)(now->now_ns - problems->even_ns[i]) / NS_PER_SECOND;
         const int64_t behind_s = log_s < own_s ? log_s : own_s;
         node->behind_s = behind_s > 0 ? (uint32_t)behind_s : 0;

@@ -58,13 +58,11 @@ bool problems_vote_wait(const struct cluster_status *status, const struct cluste
         return copy_wait_write(node, text) > 0;
     }
     const uint32_t absent = awaited_by(node);
-    char remedy[sizeof("run `payledgerd proceed --without 4294967295`")] = "delete raft/torn-tail";
+    char remedy[sizeof("run `payledgerd proceed --without 4294967295`")];
     if (absent == 0) {
         return false;
     }
-    if (node->counters_count > METRIC_DECIDING_NODE) { /* release 0.3.0 lacks the command */
-        (void)snprintf(remedy, sizeof(remedy), "run `payledgerd proceed --without %u`", absent);
-    }
+    (void)snprintf(remedy, sizeof(remedy), "run `payledgerd proceed --without %u`", absent);
     const struct cluster_node *awaited = problems_node(status, absent);
     if (awaited != NULL && awaited->has_other_history) {
         return snprintf(text, PROBLEM_TEXT_BYTES,

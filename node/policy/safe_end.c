@@ -33,7 +33,7 @@ static uint32_t reports_within(const struct log_reports *reports, struct consens
     for (uint32_t i = 0; i < reports->others_count; i++) {
         const struct log_report *report = &reports->others[i];
         const bool is_final = report->term > reports->term || MUTANT("old-term-reports") ||
-                              (report->is_earlier && have_all_reported);
+                              (report->has_no_term && have_all_reported);
         count += !report->is_replaced && report->end.term != 0 && is_final &&
                  !consensus_end_before(&end, &report->end);
     }

@@ -17,7 +17,7 @@ struct log_report {
     bool is_cut_off;  /* it hears no quorum of the voters that it knows, so it cannot lead */
     bool is_replaced; /* its disk is lost or faulty, so it is not awaited and does not count */
     bool is_unaware;  /* it only seems so, because its log lacks its promotion; it still votes */
-    bool is_earlier;  /* its release does not raise its term on request */
+    bool has_no_term; /* it has stored none, as after `join`, so `term` is that of its status */
 };
 
 struct log_reports {

@@ -281,7 +281,6 @@ void fence_send(struct node *node, const struct peer_state *peer)
 
 /* ---- whom this node hears ------------------------------------------------------------------- */
 
-/* A release before 0.6.0 sends no history report. */
 static uint32_t peer_log_era(const struct peer_state *peer)
 {
     const struct link_history *report = &peer->history.report;

@@ -85,10 +85,7 @@ static uint32_t running_count(const struct node *node, const struct consensus_vo
     return count;
 }
 
-/*
- * Is this a non-voter whose entries after `end` are uncommitted, or also on a running voter? A
- * release before 0.6.0 is excluded, because it would force an entry of the same term itself.
- */
+/* Is this a non-voter whose entries after `end` are uncommitted, or also on a running voter? */
 static bool only_follows(const struct node *node, const struct peer_state *peer,
                          struct consensus_end end)
 {

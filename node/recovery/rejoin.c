@@ -137,12 +137,8 @@ struct rejoin_answer rejoin_answer(struct node *node, uint32_t id, const struct 
         return (struct rejoin_answer){.verdict = COPY_RUNS_TWICE};
     }
     if (asker != NULL) {
-        /* Earlier releases send no flags, but only a faulty node asks to resume. */
-        asker->log.stands_aside = (ask->flags & ASKER_IS_FAULTY) != 0 || ask->term != 0;
+        asker->log.stands_aside = (ask->flags & ASKER_IS_FAULTY) != 0;
         asker->log.ask = *ask;
-        if (ask->flags == 0 && ask->term == 0) {
-            asker->log.ask.copy_end.term = UINT64_MAX; /* it may be a copy, with any log */
-        }
         asker->log.asks_until_ms = now_ns / 1000000 + ASKS_AGAIN_MS;
     }
     if (leads_without(node, id, ask->index) || (asker != NULL && promote_admits(node, asker))) {

@@ -178,17 +178,14 @@ static struct log_report report_of(const struct node *node, const struct peer_st
         .is_cut_off = log->is_cut_off && !MUTANT("cut-off-awaited"),
         .is_replaced = log->stands_aside,
         .is_unaware = log->raft_id == raft_id && told_can_vote(peer) && !MUTANT("unaware-not-up"),
-        .is_earlier = log->run != 0 && log->term == 0};
-    if (!report.is_earlier) {
+        .has_no_term = log->run != 0 && log->term == 0};
+    if (!report.has_no_term) {
         return report;
     }
     report.term = status->term;
     report.is_replaced = report.is_replaced || log->raft_id != raft_id;
-    if (status->counters_count > METRIC_TAKES_PART && status->counters[METRIC_TAKES_PART] == 0) {
+    if (status->counters[METRIC_TAKES_PART] == 0) {
         report.is_reachable = false; /* it does not say whether that will last */
-    }
-    if (status->role == ROLE_LEADER && log->led.term == 0 && log->end.term == status->term) {
-        report.led = log->end; /* releases before 0.3.0 do not report what they led */
     }
     return report;
 }
@@ -205,7 +202,7 @@ static const struct peer_state *newer_voter(const struct node *node, uint64_t no
         const struct peer_state *peer = &node->peers[i];
         const struct log_report report = report_of(node, peer, peer->log.raft_id, now_ns);
         if (report.is_reachable && !report.is_cut_off && !report.is_replaced &&
-            !report.is_earlier && consensus_end_before(&longest, &report.end) &&
+            !report.has_no_term && consensus_end_before(&longest, &report.end) &&
             !consensus_end_before(&report.end, &node->short_log->change.at)) {
             newest = peer;
             longest = report.end;
@@ -320,7 +317,7 @@ static struct safe_end reports_judge(struct node *node, uint64_t now_ns)
     return safe_end_of_both(&after, &before);
 }
 
-/* Release 0.4.0 sends no voters. It only reports if it hears no quorum of them. */
+/* A peer sends no voters while it writes, but still reports if it hears no quorum of them. */
 static bool may_know_other_voters(const struct node *node, const struct peer_state *peer)
 {
     struct consensus_members members;

@@ -239,7 +239,7 @@ void forward_send(struct node *node, struct job *job, uint32_t id)
     struct link_item item = {.kind = LINK_REQUEST,
                              .ticket = job->ticket_out,
                              .bytes = {(const char *)job->bytes.data, job->bytes.size}};
-    if (job->is_timeless && (peer->status.flags & PEER_READ_INDEX) != 0) {
+    if (job->is_timeless) {
         item.kind = LINK_READ;
         item.confirmation = read_index_confirmation(node);
     }

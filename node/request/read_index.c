@@ -36,23 +36,13 @@ struct term_confirmation read_index_confirmation(const struct node *node)
                                       .term = consensus_term(node->consensus)};
 }
 
-static bool has_old_peer(const struct node *node)
-{
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        if (node->peers[i].answers && (node->peers[i].status.flags & PEER_READ_INDEX) == 0) {
-            return !MUTANT("read-beside-old-release");
-        }
-    }
-    return false;
-}
-
 /* True if the ledger thread has been given every committed entry, one of this term among them. */
 static bool may_lead_reads(const struct node *node, const struct consensus_members *members)
 {
     return node->epoch_runs && consensus_role(node->consensus) == ROLE_LEADER &&
            read_index_confirmation(node).term == node->term &&
            (consensus_applied_all(node->consensus) || MUTANT("read-before-apply")) &&
-           (members->settled || MUTANT("read-during-change")) && !has_old_peer(node);
+           (members->settled || MUTANT("read-during-change"));
 }
 
 /* Responses show ledger time, which on an idle ledger only logged barriers advance. */

@@ -147,34 +147,20 @@ static void status_read(struct reader *reader, struct link_status *status)
     status->index = read_u64(reader);
     status->wall_ns = (int64_t)read_u64(reader);
     digest_read(reader, &status->digest);
-    if (reader_left(reader) > 0) {
-        status->client_address = read_text(reader, ADDRESS_TEXT_BYTES - 1);
-        status->peer_address = read_text(reader, ADDRESS_TEXT_BYTES - 1);
-    }
-    if (reader_left(reader) > 0) {
-        clock_read(reader, status);
-    }
-    if (reader_left(reader) > 0) {
-        /* Short of something that this program does not know: it will not lead. */
-        const uint8_t room = read_u8(reader);
-        status->room = room > ROOM_REFUSES ? ROOM_SHORT : (enum node_room)room;
-    }
-    if (reader_left(reader) > 0) {
-        status->level_oldest = read_u16(reader);
-        status->level_known = read_u16(reader);
-        status->version = read_text(reader, VERSION_BYTES_MAX);
-    }
-    if (reader_left(reader) > 0) {
-        counters_read(reader, status);
-    }
-    if (reader_left(reader) > 0) {
-        status->flags = read_u8(reader);
-    }
-    if (reader_left(reader) > 0) {
-        status->sent_ns = read_u64(reader);
-        status->echo_ns = read_u64(reader);
-        report_read(reader, &status->report);
-    }
+    status->client_address = read_text(reader, ADDRESS_TEXT_BYTES - 1);
+    status->peer_address = read_text(reader, ADDRESS_TEXT_BYTES - 1);
+    clock_read(reader, status);
+    /* Short of something that this program does not know: it will not lead. */
+    const uint8_t room = read_u8(reader);
+    status->room = room > ROOM_REFUSES ? ROOM_SHORT : (enum node_room)room;
+    status->level_oldest = read_u16(reader);
+    status->level_known = read_u16(reader);
+    status->version = read_text(reader, VERSION_BYTES_MAX);
+    counters_read(reader, status);
+    status->flags = read_u8(reader);
+    status->sent_ns = read_u64(reader);
+    status->echo_ns = read_u64(reader);
+    report_read(reader, &status->report);
 }
 
 /* ---- log ----------------------------------------------------------------------------------- */
@@ -243,21 +229,13 @@ static void log_read(struct reader *reader, struct link_log *log)
     log->committed = end_read(reader);
     log->members_index = read_u64(reader);
     log->is_member = read_u8(reader) == 1;
-    if (reader_left(reader) > 0) {
-        log->led = end_read(reader);
-    }
-    if (reader_left(reader) > 0) {
-        log->term = read_u64(reader);
-        log->wanted_term = read_u64(reader);
-        log->stands_aside = read_u8(reader) == 1;
-        log->is_cut_off = read_u8(reader) == 1;
-    }
-    if (reader_left(reader) > 0) {
-        log->vouches = read_u8(reader) == 1;
-    }
-    if (reader_left(reader) > 0) {
-        voters_read(reader, &log->voters);
-    }
+    log->led = end_read(reader);
+    log->term = read_u64(reader);
+    log->wanted_term = read_u64(reader);
+    log->stands_aside = read_u8(reader) == 1;
+    log->is_cut_off = read_u8(reader) == 1;
+    log->vouches = read_u8(reader) == 1;
+    voters_read(reader, &log->voters);
     if (reader_left(reader) > 0) {
         log->lost.at = end_read(reader);
         voters_read(reader, &log->lost.after);
@@ -505,7 +483,7 @@ static void body_read(struct reader *reader, struct link_item *item)
     case LINK_SHARE:
         item->share.slot = read_u16(reader);
         item->share.urgent = read_u8(reader) == 1;
-        item->share.delegate = reader_left(reader) > 0 ? read_u16(reader) : 0;
+        item->share.delegate = read_u16(reader);
         break;
     case LINK_ANSWER:
         answer_read(reader, item);
@@ -555,7 +533,7 @@ static void body_read(struct reader *reader, struct link_item *item)
         break;
     case LINK_PROCEED:
         item->ticket = read_u64(reader);
-        item->without = reader_left(reader) > 0 ? read_u32(reader) : 0;
+        item->without = read_u32(reader);
         break;
     case LINK_TERM_ASK:
         item->ticket = read_u64(reader);

@@ -4,8 +4,7 @@
  * costs one write.
  *
  * Nodes of different releases understand each other: kinds that a program does not know are passed
- * over, and so is what stands at the end of an item behind all that it knows. What an older program
- * leaves out there is not known: 0, or an empty text.
+ * over, and so is what stands at the end of an item behind all that it knows.
  */
 #ifndef NODE_LINK_ITEM_H
 #define NODE_LINK_ITEM_H
@@ -32,7 +31,7 @@ enum link_item_kind {
     LINK_READ = 13,     /* a LINK_REQUEST for a timeless barrier, with the sender's confirmation */
     LINK_TERM_ASK = 14, /* the leader asks for a confirmation */
     LINK_TERM_TELL = 15,
-    LINK_HISTORY = 16 /* before each status, since 0.6.0 */
+    LINK_HISTORY = 16 /* before each status */
 };
 
 /* How far a node has applied the log (node/request/confirm.h). */
@@ -62,12 +61,11 @@ struct link_log {
     uint64_t members_index;   /* raft index of the members that it goes by; 0: they may change */
     bool is_member;           /* the receiver is one of them, in its life that the sender hears */
     struct consensus_end led; /* the last term that the sender's process led, and its last index */
-    /* Releases up to 0.3.0 send none of the following. */
-    uint64_t term;        /* the sender's, as its disk has it */
-    uint64_t wanted_term; /* a receiver without a leader is to enter this term; 0: none */
-    bool stands_aside;    /* the sender is no voter, or suspects its own disk */
-    bool is_cut_off;      /* the sender hears no quorum */
-    /* Since 0.5.0. The sender's result of promote_vouches for the receiver. */
+    uint64_t term;            /* the sender's, as its disk has it */
+    uint64_t wanted_term;     /* a receiver without a leader is to enter this term; 0: none */
+    bool stands_aside;        /* the sender is no voter, or suspects its own disk */
+    bool is_cut_off;          /* the sender hears no quorum */
+    /* The sender's result of promote_vouches for the receiver. */
     bool vouches;
     struct consensus_voters voters; /* as of `end`; none while a write is under way */
     struct lost_change lost;
@@ -109,7 +107,7 @@ enum node_room {
     ROOM_REFUSES /* it leads, and rejects payments: it or the quorum lacks space */
 };
 
-/* Releases up to 0.2.0 send no flags. */
+/* Release 0.6.3 needs PEER_ADOPTS_LEVEL and PEER_READ_INDEX, so they are always set. */
 enum peer_flag {
     PEER_ADOPTS_LEVEL = 1, /* its ledger takes the feature level that log entries state */
     PEER_LOW_STORAGE = 2,  /* its disk or map is below the reserve */
@@ -127,7 +125,7 @@ struct link_status {
     uint64_t index;
     int64_t wall_ns; /* the sender's clock when it was sent */
     struct digest digest;
-    /* From here on groups may be missing. Where the sender is reached. */
+    /* Where the sender is reached. */
     struct text client_address;
     struct text peer_address;
     /* the ledger's clock as the sender knows it */
@@ -144,8 +142,7 @@ struct link_status {
     /* the first so many of base/system/metrics.h; the others are not known */
     uint32_t counters_count;
     uint64_t counters[METRIC_COUNT];
-    uint8_t flags; /* enum peer_flag */
-    /* Releases up to 0.3.0 send none of the following. */
+    uint8_t flags;    /* enum peer_flag */
     uint64_t sent_ns; /* by the sender's monotonic clock */
     uint64_t echo_ns; /* the receiver's last sent_ns, plus the time since it arrived; 0: none */
     struct node_report report;
@@ -162,7 +159,7 @@ struct link_item {
     int64_t time_ns;
     bool known; /* DIGEST_TELL: the digest at seq is still kept */
     struct digest digest;
-    uint32_t without; /* PROCEED: the awaited node; 0 up to release 0.4.0 */
+    uint32_t without; /* PROCEED: the awaited node */
     struct link_status status;
     struct link_log log;
     struct link_history history;

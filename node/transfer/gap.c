@@ -31,7 +31,6 @@ void gap_ask(struct node *node, const struct consensus_options *options, uint32_
     copy_rejoin_put(question.bytes, &ask);
     copy_question_ask(node, options, peer, &question);
     const struct rejoin_answer answer = copy_rejoin_answer(&question);
-    /* Release 0.4.0 ignores the flags, and its COPY_RESUME needs no command. */
     const bool resumes = answer.verdict == COPY_RESUME_MEMBERS && ask.term != 0;
     if (node->stop != STOP_NO || (!resumes && answer.verdict != COPY_LEADS)) {
         return;

@@ -21,11 +21,11 @@ def context(ca=None, cert=None, key=None):
     return made
 
 
-def hello(cluster, sender, target, kind, forms=(5, 5)):
+def hello(cluster, sender, target, kind, forms=(5, 6)):
     """What a node says first to a peer, from the note that says who it is."""
     with open(os.path.join(cluster.data_dir(sender), "identity"), "rb") as file:
         cluster_id = file.read()[16:48]
-    return struct.pack("<4sBBBB32sQQQ", b"PDER", *forms, kind, 0, cluster_id, sender, target, 1)
+    return struct.pack("<4sBBBB32sQQQ", b"PDER", *forms, kind, 0, cluster_id, sender, target, 0)
 
 
 async def peer_asks(cluster, sender, target, frame):

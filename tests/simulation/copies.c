@@ -4,7 +4,6 @@
 #include "ledger/engine/internal.h"
 #include "node/datadir/replay_marker.h"
 #include "node/recovery/recovery.h"
-#include "node/transfer/copy_check.h"
 #include "node/transfer/journal_download.h"
 #include "node/transfer/journal_replay.h"
 #include "node/transfer/state.h"
@@ -12,18 +11,9 @@
 #include "tests/simulation/stale.h"
 #include "tests/simulation/wire.h"
 
-#include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-enum {
-    BYTES_PER_SECOND = 4 * 1024 * 1024,
-    RESPONSE_BYTES_MAX = 64 * 1024 * 1024,
-    POLL_MS = 50,
-    EARLIER_PERCENT = 10 /* of the attempts meet an earlier release, if all ledgers are sound */
-};
+enum { BYTES_PER_SECOND = 4 * 1024 * 1024, RESPONSE_BYTES_MAX = 64 * 1024 * 1024, POLL_MS = 50 };
 
 /* A sender's state, which the receiver must have after the replay. */
 struct expected {
@@ -36,7 +26,6 @@ struct expected {
 struct attempt {
     struct process *from, *to;
     struct journal_request request;
-    bool is_copy;
     uint64_t ticket;
     uint64_t heard_ns;
     struct buffer bytes;
@@ -57,7 +46,6 @@ struct fetching {
     uint32_t next, tries;
     uint64_t retry_ns, given_ns;
     bool replays;
-    bool is_steady; /* it does not crash */
 };
 
 uint32_t copies_broken;
@@ -74,7 +62,7 @@ void copies_crash_point(void)
 {
     struct process *process = process_current;
     if (process != NULL && process->inside && process->fetching != NULL &&
-        !process->fetching->is_steady && dice_below(&dice, 1000) < copies_crashes) {
+        dice_below(&dice, 1000) < copies_crashes) {
         process_start_after(process, dice_between(&dice, 5, 100) * MILLISECONDS);
         process_die(dice_chance(&dice, 50) ? DEATH_POWER : DEATH_KILL, "crash in a transfer");
     }
@@ -154,22 +142,6 @@ static enum status bytes_add(void *data, const void *bytes, size_t size)
     return STATUS_OK;
 }
 
-static void copy_make(struct node *node, struct buffer *bytes)
-{
-    char path[PATH_BYTES_MAX + 16];
-    (void)snprintf(path, sizeof(path), "%s/copy.tmp", datadir_path(node->dir));
-    const int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    struct stat info;
-    if (fd < 0 || ledger_copy(node->ledger, fd) != STATUS_OK || fstat(fd, &info) != 0 ||
-        !buffer_reserve(bytes, (size_t)info.st_size) ||
-        pread(fd, bytes->data, (size_t)info.st_size, 0) != info.st_size) {
-        world_fail("node %u cannot copy its ledger", node->id);
-    }
-    bytes->size = (size_t)info.st_size;
-    (void)close(fd);
-    (void)unlink(path);
-}
-
 static void bytes_arrive(void *data);
 
 static void response_make(struct attempt *attempt, const struct position *target)
@@ -187,25 +159,21 @@ static void response_make(struct attempt *attempt, const struct position *target
                                           .file_bytes = (size_t)1 << dice_between(&dice, 7, 13),
                                           .send = bytes_add,
                                           .data = bytes};
-    if (attempt->is_copy) {
-        copy_make(node, bytes);
-    } else if (journal_send(&source, &attempt->request) != STATUS_OK) {
+    if (journal_send(&source, &attempt->request) != STATUS_OK) {
         if (attempt->is_suspect) {
             node_damaged(node, ledger_damage(node->ledger));
         }
         world_fail("node %u cannot send its journal", node->id);
     }
-    attempt->needs_log =
-        attempt->is_copy || journal_round_is_last(&attempt->request, source.position.seq);
+    attempt->needs_log = journal_round_is_last(&attempt->request, source.position.seq);
     attempt->breaks_at = SIZE_MAX;
     if (dice_chance(&dice, copies_broken)) {
         const size_t at = dice_below(&dice, bytes->size);
-        attempt->is_flipped =
-            !attempt->is_copy && at >= REPLAY_TARGET_BYTES && dice_chance(&dice, 30);
+        attempt->is_flipped = at >= REPLAY_TARGET_BYTES && dice_chance(&dice, 30);
         bytes->data[at] ^= attempt->is_flipped;
         attempt->breaks_at = attempt->is_flipped ? SIZE_MAX : at;
     }
-    world_note(attempt->is_copy ? "copy" : "journal", attempt->from->id, attempt->to->id);
+    world_note("journal", attempt->from->id, attempt->to->id);
     world_after(wire_delay(), attempt->to, bytes_arrive, attempt);
 }
 
@@ -219,10 +187,7 @@ void copy_durable(struct node *node, uint64_t ticket, const struct position *pos
         }
         struct position target = *position;
         const enum copy_verdict verdict =
-            !attempt->is_copy
-                ? copy_target(node, attempt->to->id, &attempt->request, position, &target)
-            : position->index < attempt->request.index ? COPY_NOT_REACHED
-                                                       : COPY_FOLLOWS;
+            copy_target(node, attempt->to->id, &attempt->request, position, &target);
         if (verdict != COPY_AGREED && verdict != COPY_FOLLOWS) {
             world_note("copy-not-reached", attempt->from->id, attempt->to->id);
             attempt_end(attempt);
@@ -346,33 +311,6 @@ static void replay_start(struct process *process)
 
 /* ---- the receiver -------------------------------------------------------------------------- */
 
-static void copy_take(struct attempt *attempt)
-{
-    struct process *process = attempt->to;
-    struct node *node = process->node;
-    char dir[JOURNAL_PATH_BYTES];
-    char path[JOURNAL_PATH_BYTES];
-    (void)snprintf(dir, sizeof(dir), "%s/" COPY_DIR, datadir_path(node->dir));
-    (void)snprintf(path, sizeof(path), "%s/" COPY_DIR "/data.mdb", datadir_path(node->dir));
-    download_discard(&process->fetching->download);
-    process->fetching->is_steady = true;
-    (void)mkdir(dir, 0700);
-    const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    const ssize_t written = write(fd, attempt->bytes.data, attempt->bytes.size);
-    assert(written == (ssize_t)attempt->bytes.size);
-    (void)close(fd);
-    const struct position any = {0};
-    struct position position = {0};
-    if (copy_check(dir, node->config->map_bytes, &any) != EXIT_DONE ||
-        !copy_position(node, dir, &position) || position.index < attempt->request.index ||
-        agreed_marker_remove(datadir_fd(node->dir)) != STATUS_OK) {
-        world_fail("node %u refuses the copy of node %u", process->id, attempt->from->id);
-    }
-    copy_exchange(node, dir, position.index, true);
-    state_came(process, true, position.index);
-    node_restart(node);
-}
-
 static void confirm_run(void *data)
 {
     struct attempt *attempt = data;
@@ -428,7 +366,7 @@ static void bytes_arrive(void *data)
     }
     struct fetching *fetching = attempt->to->fetching;
     const size_t left = attempt->bytes.size - attempt->delivered;
-    const size_t most = attempt->is_copy ? 256 * 1024 : (size_t)1 << dice_between(&dice, 4, 15);
+    const size_t most = (size_t)1 << dice_between(&dice, 4, 15);
     const size_t size = left < most ? left : most;
     struct reader from = reader_of(attempt->bytes.data + attempt->delivered, size);
     attempt->delivered += size;
@@ -438,12 +376,8 @@ static void bytes_arrive(void *data)
         attempt_end(attempt);
         return;
     }
-    if (attempt->is_copy && size == left) {
-        copy_take(attempt);
-    }
     const enum download_result result =
-        attempt->is_copy ? DOWNLOAD_MORE
-                         : download_feed(&fetching->download, attempt->from->id, &from);
+        download_feed(&fetching->download, attempt->from->id, &from);
     if (result != DOWNLOAD_MORE || size == left) {
         download_end(attempt, result);
         return;
@@ -469,8 +403,7 @@ static void attempt_begin(struct process *process)
     *attempt = (struct attempt){
         .from = from,
         .to = process,
-        .request = download_request(&fetching->download, fetching->tries < processes_count, false),
-        .is_copy = dice_chance(&dice, EARLIER_PERCENT) && !stale_begun() && !from->is_apart,
+        .request = download_request(&fetching->download, fetching->tries < processes_count),
         .heard_ns = world.now_ns};
     buffer_init(&attempt->bytes, RESPONSE_BYTES_MAX);
     fetching->attempt = attempt;

@@ -5,10 +5,15 @@
 #include "base/crypto/crypto.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <ftw.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 enum { SOURCE_BYTES_MAX = 1 << 20 };
 
@@ -100,4 +105,15 @@ char *test_source_read(const char *path, size_t *size)
         *size = read;
     }
     return data;
+}
+
+void test_ledger_copy(const char *dir, int fd)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/data.mdb", dir);
+    const int from = open(path, O_RDONLY | O_CLOEXEC);
+    struct stat info = {0};
+    assert_true(from >= 0 && fstat(from, &info) == 0);
+    assert_int_equal(sendfile(fd, from, NULL, (size_t)info.st_size), info.st_size);
+    assert_int_equal(close(from), 0);
 }

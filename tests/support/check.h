@@ -41,6 +41,8 @@
 
 /* A temporary directory under $TMPDIR, removed with everything in it by test_dir_remove. */
 char *test_dir_make(void);
+/* Writes the file of the ledger in `dir`, with its committed state, to a descriptor. */
+void test_ledger_copy(const char *dir, int fd);
 void test_dir_remove(char *dir);
 /* A file of the source tree, whole, with a zero byte behind it: "docs/internals/formats.md". The
  * caller frees it. NULL: there is no such file; size may be NULL. */

@@ -23,8 +23,7 @@ struct missing {
     struct http_ask ask;
     struct message_reader *reader;
     struct buffer request, answer;
-    bool has_level_3; /* the node knows its methods; set by obstacles_open */
-    bool lacks_key;   /* the cluster has refused for that */
+    bool lacks_key; /* the cluster has refused for that */
 };
 
 /* Begins a request to the cluster; its params are to be written, and two objects closed. */

@@ -381,14 +381,11 @@ static const struct terms *terms_of_tier(struct obstacles *obstacles, const stru
     return terms != NULL && text_equal(text_of(terms->tier), name_text(&rule->tier)) ? terms : NULL;
 }
 
-/* An account that the cluster lacks has the whole limit. A node before 0.3.0 cannot tell. */
+/* An account that the cluster lacks has the whole limit. */
 static void usage_ask(struct obstacles *obstacles, const struct live_rule *rule,
                       struct usage *usage)
 {
     usage->is_asked = true;
-    if (!obstacles->missing->has_level_3) {
-        return;
-    }
     struct json_writer writer = missing_question(obstacles->missing, "rule.list");
     json_field_string(&writer, "account", usage->name.id);
     json_field_unsigned(&writer, "limit", IN_FORCE_MAX);

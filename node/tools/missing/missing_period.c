@@ -7,14 +7,12 @@
 
 #define SECOND_NS INT64_C(1000000000)
 
-/* A node of an earlier release responds with an error, and has no settings. */
 bool periods_read(struct periods *periods, struct missing *missing)
 {
     struct json_writer writer = missing_question(missing, "period.get");
     const struct value *answer = missing_answer(missing, &writer);
     const struct value *row = value_member(answer, "result");
     const struct value *future = value_member(row, "future_seconds");
-    missing->has_level_3 = row != NULL;
     periods->dates_expiries = value_member(row, "date_expiries") != NULL;
     if (time_parse(missing_text(row, "time"), &periods->now_ns)) {
         (void)time_parse(missing_text(row, "closed_before"), &periods->closed_before_ns);

@@ -559,9 +559,9 @@ enum exit_status missing_requests(struct missing *missing, uint64_t common, uint
     /* Less than a message, for what is around it. */
     buffer_init(&requests.together, MESSAGE_BYTES_MAX - AROUND_BYTES);
     enum exit_status status = since_read(&requests.since, missing, common, last);
-    if (status == EXIT_DONE && (!obstacles_open(&requests.obstacles, &requests.since, common) ||
-                                !pins_open(&requests.pins, missing, common) ||
-                                (missing->has_level_3 && !erasures_warn(missing, common)))) {
+    if (status == EXIT_DONE &&
+        (!obstacles_open(&requests.obstacles, &requests.since, common) ||
+         !pins_open(&requests.pins, missing, common) || !erasures_warn(missing, common))) {
         status = EXIT_AGAIN;
     }
     requests.failed = status != EXIT_DONE;

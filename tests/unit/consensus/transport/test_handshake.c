@@ -28,9 +28,6 @@ static void frame_survives_the_way(void **state)
     assert_true(got.from == sent.from && got.to == 9);
     assert_true(got.standing.member_index == 11 && got.standing.era == INT16_MAX &&
                 got.standing.pays);
-    frame[5] = HANDSHAKE_STANDING - 1; /* its last field is a random number */
-    assert_int_equal(handshake_decode(frame, &got), REFUSAL_NONE);
-    assert_true(got.standing.member_index == 0 && got.standing.era == 0 && !got.standing.pays);
     assert_memory_equal(got.cluster_id.bytes, sent.cluster_id.bytes, DIGEST_BYTES);
 }
 
@@ -111,7 +108,7 @@ static void forms_are_compared(void **state)
         {1, HANDSHAKE_NEWEST, REFUSAL_NONE, "accepted"},
         {HANDSHAKE_NEWEST + 1, HANDSHAKE_NEWEST + 2, REFUSAL_VERSION,
          "the peer requires handshake version 7, and this node supports 6"},
-        {1, 2, REFUSAL_VERSION, "the peer supports handshake version 2, and this node requires 5"},
+        {5, 5, REFUSAL_VERSION, "a release before 0.6.3: upgrade all nodes to 0.6.3 first"},
         {0, HANDSHAKE_NEWEST, REFUSAL_PROTOCOL, "not a payledger peer"},
         {3, 2, REFUSAL_PROTOCOL, "not a payledger peer"},
     };
@@ -137,7 +134,7 @@ static void the_bytes_are_where_the_format_says(void **state)
     uint8_t frame[HANDSHAKE_BYTES];
     hello.from = 0x0807060504030201;
     handshake_encode(&hello, frame);
-    static const uint8_t head[] = {'P', 'D', 'E', 'R', 5, 6, 2, 0, 0xab};
+    static const uint8_t head[] = {'P', 'D', 'E', 'R', 6, 6, 2, 0, 0xab};
     static const uint8_t ids[] = {0xab, 1, 2, 3, 4, 5, 6,    7,    8,  9, 0,
                                   0,    0, 0, 0, 0, 0, 0xff, 0xff, 11, 0};
     assert_memory_equal(frame, head, sizeof head);

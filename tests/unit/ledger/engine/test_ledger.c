@@ -134,7 +134,7 @@ static void a_copy_is_a_ledger_of_its_own(void **state)
     (void)snprintf(path, sizeof(path), "%s/data.mdb", dir);
     const int fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
     assert_true(fd >= 0);
-    check_ok(ledger_copy(driver.ledger, fd));
+    test_ledger_copy(driver.dir, fd);
     assert_int_equal(close(fd), 0);
     static struct metrics metrics;
     char error[256] = "";

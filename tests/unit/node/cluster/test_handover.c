@@ -94,13 +94,7 @@ static void followers_without_room_make_the_leader_refuse(void **state)
     node_rig_lead(rig);
     rig->config.disk_reserve_bytes = 1;
     look_after(rig, SECOND, ROOM_SHORT);
-    second->flags = third->flags = 0; /* older programs, whose counters say 0 bytes free */
-    handover_look(&rig->node, rig->now_ns);
-    assert_true(refuses(rig));
-    second->counters[METRIC_DISK_FREE] = 1; /* it is only slow */
-    handover_look(&rig->node, rig->now_ns);
-    assert_false(refuses(rig));
-    second->flags = PEER_ADOPTS_LEVEL | PEER_LOW_STORAGE; /* by a reserve of its own */
+    second->flags = third->flags = PEER_ADOPTS_LEVEL | PEER_LOW_STORAGE; /* by their own reserves */
     handover_look(&rig->node, rig->now_ns);
     assert_true(refuses(rig));
     third->flags = PEER_ADOPTS_LEVEL;

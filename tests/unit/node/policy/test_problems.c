@@ -46,7 +46,8 @@ static int set_up(void **state)
         node->counters[METRIC_MEMORY_LIMIT] = 10 * GB;
         node->counters[METRIC_OPEN_FDS] = 100;
         node->counters[METRIC_MAX_FDS] = 1000;
-        node->counters[METRIC_LEDGER_TIME] = (uint64_t)WALL_S;
+        node->report.ledger_ms = (uint64_t)WALL_S * 1000;
+        node->counters[METRIC_CERTIFICATE_DUE_END] = (uint64_t)(WALL_S + 100 * DAY);
         node->counters[METRIC_CERTIFICATE_END_NODE] = (uint64_t)(WALL_S + 100 * DAY);
     }
     problems_look(&problems, &now, &status);
@@ -154,7 +155,7 @@ static void a_wait_never_overstates_what_survives(void **state)
     expect_survivor("up to seq 12 ");
     link_cut(2, 1);
     expect_survivor("up to seq 11 ");
-    status.nodes[0].report.ledger_ms = 0; /* an older release */
+    status.nodes[0].report.ledger_ms = 0; /* it has applied no entry */
     expect_survivor("(time unknown)");
     expect_survivor("was removed or is only cut off.");
 }
@@ -163,12 +164,10 @@ static void the_turn_of_a_second_is_no_lag(void **state)
 {
     (void)state;
     status.nodes[0].index++;
-    status.nodes[0].counters[METRIC_LEDGER_TIME]++;
     status.nodes[0].report.ledger_ms = WALL_S * 1000 + 1010;
     status.nodes[1].report.ledger_ms = WALL_S * 1000 + 990;
     pass(3);
     assert_int_equal(status.nodes[1].behind_s, 0);
-    assert_int_equal(status.nodes[2].behind_s, 0); /* an older release */
     status.nodes[0].report.ledger_ms += 980;
     pass(0.1);
     assert_int_equal(status.nodes[1].behind_s, 1);
@@ -190,7 +189,7 @@ static void each_begins_at_its_threshold(void **state)
         {"memory_high", METRIC_MEMORY_OTHER, 79 * GB / 10, 81 * GB / 10, 94 * GB / 10,
          96 * GB / 10},
         {"descriptors_low", METRIC_OPEN_FDS, 799, 800, 949, 950},
-        {"certificate_ends", METRIC_CERTIFICATE_END_NODE, (uint64_t)(ends_s + 30 * DAY),
+        {"certificate_ends", METRIC_CERTIFICATE_DUE_END, (uint64_t)(ends_s + 30 * DAY),
          (uint64_t)(WALL_S + 30 * DAY), (uint64_t)(ends_s + 7 * DAY), (uint64_t)(WALL_S + 7 * DAY)},
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
@@ -350,7 +349,7 @@ static void who_is_behind_is_told_by_log_time(void **state)
     pass(10);
     /* A payment after a pause: this node had the one before for an hour. */
     status.nodes[0].index = 10;
-    status.nodes[0].counters[METRIC_LEDGER_TIME] = (uint64_t)WALL_S + 3600;
+    status.nodes[0].report.ledger_ms = (uint64_t)(WALL_S + 3600) * 1000;
     pass(3);
     assert_int_equal(node->behind_s, 3);
     expect("node_behind", 2, WELL);
@@ -360,13 +359,13 @@ static void who_is_behind_is_told_by_log_time(void **state)
     expect("node_behind", 2, ERROR);
     /* Under load a node never has all, and is not behind. */
     node->index = 9;
-    node->counters[METRIC_LEDGER_TIME] = (uint64_t)WALL_S + 3598;
+    node->report.ledger_ms = (uint64_t)(WALL_S + 3598) * 1000;
     pass(15);
     assert_int_equal(node->behind_s, 2);
     expect("node_behind", 2, WELL);
     /* It is taken in anew. */
     node->votes = false;
-    node->counters[METRIC_LEDGER_TIME] = 0;
+    node->report.ledger_ms = 0;
     pass(70);
     expect("node_behind", 2, WELL);
 }
@@ -511,7 +510,7 @@ static void the_documents_have_each_of_them(void **state)
     status.payments_accepted = false;
     status.nodes[1].clock_offset_ns = -(int64_t)SECOND;
     status.nodes[1].runs_twice = true;
-    status.nodes[2].counters[METRIC_CERTIFICATE_END_NODE] = 1;
+    status.nodes[2].counters[METRIC_CERTIFICATE_DUE_END] = 1;
     pass(10);
     assert_int_equal(status.problems_count, 4);
     for (uint32_t i = 0; i < status.problems_count; i++) {

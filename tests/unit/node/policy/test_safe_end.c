@@ -62,7 +62,7 @@ static void an_earlier_release_counts_once_all_have_reported(void **state)
     struct log_reports reports = reports_of(5, (uint64_t[]){10, 11, 12, 0});
     for (uint32_t i = 0; i < 2; i++) {
         reports.others[i].term = TERM;
-        reports.others[i].is_earlier = true;
+        reports.others[i].has_no_term = true;
     }
     end_is(&reports, UNKNOWN);
     reports.others[3] = reports.others[2];

@@ -78,18 +78,6 @@ static void a_copy_tells_where_its_log_ends(void **state)
     assert_int_equal(rejoin_copy_after(node, (struct consensus_end){3, 50}), 0);
 }
 
-static void an_earlier_release_may_be_a_copy_with_the_longest_log(void **state)
-{
-    struct node *node = &((struct node_rig *)*state)->node;
-    const struct consensus_end end = {.term = 1000, .index = 1000};
-    (void)answer(node, 40, 0);
-    assert_int_equal(rejoin_copy_after(node, end), 3);
-    (void)rejoin_answer(node, 3, &(struct rejoin_ask){.index = 40, .term = 2});
-    assert_int_equal(rejoin_copy_after(node, end), 0);
-    (void)answer(node, 40, ASKER_IS_FAULTY);
-    assert_int_equal(rejoin_copy_after(node, end), 0);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_rig_set_up, node_rig_tear_down)
 
 int main(void)
@@ -99,7 +87,6 @@ int main(void)
         TEST(a_log_is_kept_until_a_quorum_has_what_it_acknowledged),
         TEST(only_a_faulty_node_is_no_longer_awaited),
         TEST(a_copy_tells_where_its_log_ends),
-        TEST(an_earlier_release_may_be_a_copy_with_the_longest_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -278,9 +278,6 @@ static void the_barrier_is_logged_whenever_a_condition_fails(void **state)
     raft->commit_index = 1;
     expect_logged(submit(node_rig_read(rig)));
     raft->commit_index = 0;
-    node_peer(&rig->node, 3)->status.flags = 0;
-    expect_logged(submit(node_rig_read(rig)));
-    node_peer(&rig->node, 3)->status.flags = PEER_READ_INDEX;
     rig->now_ns += READ_TIME_REFRESH_MS * MS * 2;
     expect_logged(submit(node_rig_read(rig)));
 

@@ -136,7 +136,7 @@ static void test_status_keeps_all_fields(void **state)
 enum { EMPTY_REPORT = 8 + 8 + 3 };
 
 /* An older program's status ends where its last group does, a later one's goes on. */
-static void test_a_status_may_end_early_or_late(void **state)
+static void test_a_status_may_only_end_late(void **state)
 {
     (void)state;
     struct buffer out = {0};
@@ -150,31 +150,12 @@ static void test_a_status_may_end_early_or_late(void **state)
                                               .counters = {5, 6},
                                               .flags = PEER_STOPPING}};
     form(&item, &out);
-    enum { BASE = 2 + 5 * 8 + DIGEST_BYTES, ADDRESSES = 4 + 1, CLOCK = 2 + 3 * 8, ROOM = 1 };
-    enum { PROGRAM = 2 + 2 + 2, COUNTERS = 1 + 2, FLAGS = 1 };
-    static const size_t groups[] = {BASE,    ADDRESSES, CLOCK, ROOM,
-                                    PROGRAM, COUNTERS,  FLAGS, EMPTY_REPORT};
-    size_t accepted = 0;
-    size_t end = HEAD_BYTES + BASE;
-    for (size_t size = HEAD_BYTES; size <= out.size; size++) {
+    for (size_t size = HEAD_BYTES; size < out.size; size++) {
         put_u32(out.data + 2, (uint32_t)(size - HEAD_BYTES));
         struct reader reader = reader_of(out.data, size);
         struct link_item read;
-        if (size < end) {
-            check_status(link_item_read(&reader, &read), STATUS_PROTOCOL);
-            continue;
-        }
-        check_ok(link_item_read(&reader, &read));
-        accepted++;
-        assert_int_equal(read.status.seq, 9);
-        assert_int_equal(read.status.client_address.size, accepted > 1 ? 3 : 0);
-        assert_int_equal(read.status.room, accepted > 3 ? ROOM_SHORT : ROOM_ENOUGH);
-        assert_int_equal(read.status.level_known, accepted > 4 ? 4 : 0);
-        assert_int_equal(read.status.counters_count, accepted > 5 ? 2 : 0);
-        assert_int_equal(read.status.flags, accepted > 6 ? PEER_STOPPING : 0);
-        end += accepted < ARRAY_COUNT(groups) ? groups[accepted] : 0;
+        check_status(link_item_read(&reader, &read), STATUS_PROTOCOL);
     }
-    assert_int_equal(accepted, ARRAY_COUNT(groups));
     write_u64(&out, 77);
     put_u32(out.data + 2, (uint32_t)(out.size - HEAD_BYTES));
     struct reader reader = reader_of(out.data, out.size);
@@ -378,7 +359,7 @@ int main(void)
         cmocka_unit_test(test_answer_keeps_outcomes_and_position),
         cmocka_unit_test(test_a_code_of_a_later_version_is_unknown),
         cmocka_unit_test(test_status_keeps_all_fields),
-        cmocka_unit_test(test_a_status_may_end_early_or_late),
+        cmocka_unit_test(test_a_status_may_only_end_late),
         cmocka_unit_test(test_findings_of_a_scrub_survive),
         cmocka_unit_test(test_a_wish_names_as_many_nodes_as_there_may_be),
         cmocka_unit_test(test_items_of_unknown_kinds_are_passed_over),

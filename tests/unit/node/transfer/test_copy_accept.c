@@ -45,7 +45,7 @@ static int set_up(void **state)
     path_of(copy, "data.mdb", path);
     const int fd = open(path, O_CREAT | O_WRONLY | O_EXCL, 0600);
     assert_true(fd >= 0);
-    check_ok(ledger_copy(rig->node.ledger, fd));
+    test_ledger_copy(datadir_ledger_path(rig->node.dir), fd);
     assert_int_equal(close(fd), 0);
     create(rig, "USD", 5);
     return 0;

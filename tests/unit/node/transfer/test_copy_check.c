@@ -29,7 +29,7 @@ static void copy_now(void)
     check_ok(ledger_commit(driver.ledger));
     const int fd = open(file, O_CREAT | O_WRONLY | O_EXCL, 0600);
     assert_true(fd >= 0);
-    check_ok(ledger_copy(driver.ledger, fd));
+    test_ledger_copy(driver.dir, fd);
     assert_int_equal(close(fd), 0);
 }
 

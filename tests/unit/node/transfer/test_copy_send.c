@@ -1,19 +1,17 @@
 /* A copy on its way: what the peer gets, and how it ends early. */
-#include "ledger/scrub/scrub.h"
 #include "node/state/copy_form.h"
 #include "node/transfer/copy_send.h"
 #include "tests/support/check.h"
 #include "tests/support/ledger_driver.h"
 
 #include <dirent.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { RECEIVED_BYTES_MAX = 4 * 1024 * 1024, STALL_MS = 600000 };
+enum { JOURNAL_BYTES = 64 * 1024, RECEIVED_BYTES_MAX = 2 * JOURNAL_BYTES, STALL_MS = 600000 };
 
 static struct driver driver;
 static int peer_fd;
@@ -21,14 +19,18 @@ static struct copy_send *sending;
 static char damage[256];
 static uint8_t received[RECEIVED_BYTES_MAX];
 static size_t received_size;
-static enum status copy_fails; /* what LMDB does */
+static enum status copy_fails; /* what reading the journal gives */
 
-enum status __real_ledger_copy(struct ledger *ledger, int fd);
-enum status __wrap_ledger_copy(struct ledger *ledger, int fd);
-enum status __wrap_ledger_copy(struct ledger *ledger, int fd)
+/* test_journal_download.c covers the real one. */
+enum status __wrap_journal_send(const struct journal_source *source,
+                                const struct journal_request *request);
+enum status __wrap_journal_send(const struct journal_source *source,
+                                const struct journal_request *request)
 {
-    const enum status status = __real_ledger_copy(ledger, fd);
-    return copy_fails != STATUS_OK ? copy_fails : status;
+    (void)request;
+    static const uint8_t journal[JOURNAL_BYTES] = {[JOURNAL_BYTES - 1] = 7};
+    const enum status status = source->send(source->data, journal, sizeof(journal));
+    return status == STATUS_OK ? copy_fails : status;
 }
 
 /* How long the peer may check what it got. */
@@ -76,7 +78,7 @@ static void begin(void **state)
 {
     const struct copy_send_options options = {.ledger = driver.ledger,
                                               .channel = *state,
-                                              .spool = {.dir = driver.dir},
+                                              .verdict = COPY_AGREED,
                                               .peer = 3,
                                               .metrics = &driver.metrics,
                                               .damaged = on_damaged,
@@ -118,59 +120,12 @@ static void receive_all(void)
     peer_fd = -1;
 }
 
-/* Writes the chunks to a file; gives what is behind the last one. */
-static struct reader chunks_take(int fd, uint64_t *bytes, struct hasher *hasher)
-{
-    struct reader reader = reader_of(received, received_size);
-    assert_int_equal(read_u8(&reader), COPY_FOLLOWS);
-    for (uint32_t size = read_u32(&reader); size > 0; size = read_u32(&reader)) {
-        assert_true(size <= COPY_CHUNK_BYTES_MAX);
-        const uint8_t *chunk = read_bytes(&reader, size);
-        assert_non_null(chunk);
-        hasher_add(hasher, chunk, size);
-        assert_int_equal(write(fd, chunk, size), size);
-        *bytes += size;
-    }
-    assert_false(reader.failed);
-    return reader;
-}
-
-static void ledger_is_whole(const char *dir)
-{
-    static struct metrics metrics;
-    char error[256] = "";
-    struct ledger *copy = NULL;
-    const struct ledger_options options = {
-        .path = dir, .map_bytes = (uint64_t)1 << 30, .metrics = &metrics};
-    check_ok(ledger_open(&copy, &options, error, sizeof(error)));
-    struct position checked;
-    check_ok(scrub_all(copy, &checked));
-    const struct position ours = ledger_position(driver.ledger);
-    assert_true(checked.seq == ours.seq && digest_equal(&checked.digest, &ours.digest));
-    ledger_close(copy);
-}
-
-static void the_peer_gets_a_whole_ledger_and_its_digest(void **state)
+static void the_peer_gets_the_verdict_and_the_journal(void **state)
 {
     begin(state);
     receive_all();
-    char *dir = test_dir_make();
-    char path[512];
-    (void)snprintf(path, sizeof(path), "%s/data.mdb", dir);
-    const int fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
-    struct hasher *hasher = NULL;
-    check_ok(hasher_open(&hasher));
-    hasher_begin(hasher);
-    uint64_t bytes = 0;
-    struct reader trailer = chunks_take(fd, &bytes, hasher);
-    assert_int_equal(close(fd), 0);
-    assert_int_equal(reader_left(&trailer), COPY_TRAILER_BYTES);
-    assert_true(read_u64(&trailer) == bytes);
-    const struct digest digest = hasher_end(hasher);
-    assert_memory_equal(read_bytes(&trailer, DIGEST_BYTES), digest.bytes, DIGEST_BYTES);
-    hasher_close(hasher);
-    ledger_is_whole(dir);
-    test_dir_remove(dir);
+    assert_int_equal(received_size, 1 + JOURNAL_BYTES);
+    assert_true(received[0] == COPY_AGREED && received[JOURNAL_BYTES] == 7);
     copy_send_close(sending);
     sending = NULL;
     assert_true(metric_get(&driver.metrics, METRIC_COPIES_SERVED) == 1);
@@ -189,19 +144,11 @@ static void it_lasts_until_the_peer_has_checked_it(void **state)
     assert_int_equal(finish_ms, COPY_CHECK_MS_MAX);
 }
 
-/* No trailer: the peer can not take it for a whole one. */
-static void a_copy_that_fails_is_not_told_as_whole(void **state)
+static void a_copy_that_fails_is_not_counted(void **state)
 {
     copy_fails = STATUS_IO;
     begin(state);
     receive_all();
-    struct reader reader = reader_of(received, received_size);
-    assert_int_equal(read_u8(&reader), COPY_FOLLOWS);
-    while (reader_left(&reader) > 0) {
-        const uint32_t size = read_u32(&reader);
-        assert_true(size > 0);
-        assert_non_null(read_bytes(&reader, size));
-    }
     copy_send_close(sending);
     sending = NULL;
     assert_true(metric_get(&driver.metrics, METRIC_COPIES_SERVED) == 0);
@@ -292,9 +239,9 @@ static void its_threads_come_after_the_others(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(the_peer_gets_a_whole_ledger_and_its_digest),
+        TEST(the_peer_gets_the_verdict_and_the_journal),
         TEST(it_lasts_until_the_peer_has_checked_it),
-        TEST(a_copy_that_fails_is_not_told_as_whole),
+        TEST(a_copy_that_fails_is_not_counted),
         TEST(damage_that_the_copy_meets_is_told),
         TEST(a_cut_copy_ends),
         TEST(a_peer_that_leaves_ends_the_copy),

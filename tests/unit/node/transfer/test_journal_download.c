@@ -125,7 +125,7 @@ static struct journal_source source_of(struct node_rig *rig, struct position pos
 static void respond(struct journal_source source)
 {
     uint8_t bytes[COPY_AGREED_BYTES];
-    const struct journal_request sent = download_request(&download, false, false);
+    const struct journal_request sent = download_request(&download, false);
     journal_request_put(bytes, &sent);
     const struct journal_request request = journal_request_get(bytes);
     buffer_clear(&response);

@@ -47,7 +47,7 @@ static void copy_now(struct node_rig *rig)
     (void)snprintf(path, sizeof(path), "%s/data.mdb", copy);
     const int fd = open(path, O_CREAT | O_WRONLY | O_EXCL, 0600);
     assert_true(fd >= 0);
-    check_ok(ledger_copy(rig->node.ledger, fd));
+    test_ledger_copy(datadir_ledger_path(rig->node.dir), fd);
     assert_int_equal(close(fd), 0);
 }
 
