@@ -139,7 +139,6 @@ WITHOUT_TEST = {
     "consensus/transport/endpoint.c": "tests/unit/consensus/transport/test_transport.c",
     "consensus/raft/offline.c": "tests/unit/consensus/raft/test_consensus.c",
     "node/transfer/copy_fetch.c": "tests/cluster/test_lagging.py",
-    "node/transfer/copy_receive.c": "tests/cluster/test_transfer_releases.py",
     "node/transfer/replay_run.c": "tests/cluster/test_transfer_replay.py",
     "node/transfer/gap.c": "tests/cluster/test_state_gap.py",
     "node/transfer/state.c": "tests/cluster/test_transfer_journal.py",
