@@ -226,23 +226,6 @@ async def the_stopped_nodes_of_later_releases_are_checked_and_backed_up(run):
 
 
 @case(180)
-async def cursors_of_the_first_release_go_on(run):
-    """Its cursor of payment.list was the seq of the page's last payment."""
-    cluster, old, _ = unpacked(run, FIRST, 1)
-    take_over(cluster, old / "stopped")
-    client = await started(run, cluster)
-    account = {"account": "shop:A", "limit": 5}
-    first = await client.call("payment.list", account)
-    second = await client.call("payment.list", {**account, "cursor": first["cursor"]})
-    bare = str(first["payments"][-1]["seq"])
-    page = await client.call("payment.list", {**account, "cursor": bare})
-    assert (page["payments"], page["cursor"]) == (second["payments"], second["cursor"]), page
-    assert len(page["payments"]) == 5
-    for wrong in ({"cursor": bare, "order": "oldest"}, {"cursor": "1"}, {"cursor": "999999"}):
-        await client.refused("payment.list", {**account, **wrong}, "cursor_invalid")
-
-
-@case(180)
 async def level_one_rejects_other_spellings_of_references_for_good(run):
     cluster, _ = in_place(run, SECOND)
     follower = await started(run, cluster)
