@@ -207,7 +207,7 @@ static enum client_exit part_ask(struct dry_batch *dry, uint32_t first, uint32_t
     buffer_init(&items, MESSAGE_BYTES_MAX);
     for (uint32_t i = first; i < end_index && end == CLIENT_DONE; i++) {
         const struct batch_item item = batch_file_item(run->file, i);
-        struct batch_try try = {item.number, item.old ? BATCH_ATTEMPT_OLD : 0};
+        struct batch_try try = {item.number, 0};
         end = finds ? try_find(run, &item, &try) : end;
         write_bytes(&items, ",", i > first ? 1 : 0);
         batch_item_write(run->file, &item, try, &items);

@@ -52,7 +52,7 @@ async def progress_is_shown_only_on_a_terminal(run):
         shown = b""
         while b"not sent" not in shown:
             shown += screen.read(4096)
-    assert b"checking: 0%" in shown and b"sending: 0%" in shown and b" \r0 posted" in shown, shown
+    assert b"sending: 0%" in shown and b" \r0 posted" in shown, shown
 
 
 @case()

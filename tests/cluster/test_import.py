@@ -184,8 +184,8 @@ async def expected_balances_are_read_first_and_as_batch_reads_them(run):
     for number, form in enumerate(forms):
         text = f'id,note,posted\nann,"two\nlines","{form}"\nbank,,-2500.50\n'
         imported(cluster, history, text, to=f"form{number}", check=True)
-    for number, encoding in enumerate(("utf-16", "utf-16-be", "utf-8")):
-        text = "id\tposted\rann\t-2.500,50 €\rbank\t-250050".encode(encoding)
+    for number, encoding in enumerate(("utf-16-le", "utf-16-be", "utf-8")):
+        text = "\ufeffid\tposted\rann\t-2.500,50 €\rbank\t-250050".encode(encoding)
         pathlib.Path(cluster.dir, "saved.csv").write_bytes(text)
         cluster.daemon("import", "--from", "history.jsonl", "--to", f"saved{number}", "--expect",
                        "saved.csv", check=True)
