@@ -102,8 +102,6 @@ def parser() -> Parser:
     add("--effective", action="store_true",
         help="select payments by effective time, and write it as the value date")
     add("--iban", help="identify the account by this IBAN instead of its id")
-    # Scripts from before --tz may abbreviate --timeout in this way.
-    add("--t", dest="timeout", type=int, default=argparse.SUPPRESS, help=argparse.SUPPRESS)
 
     add = command(commands, "reconcile", "reconcile", "compare an account with a bank statement")
     add("account", metavar="ACCOUNT", help="the debit-normal account that mirrors the bank's")
@@ -136,11 +134,6 @@ def parser() -> Parser:
     add("--major-units", action="store_true", help="read 500 as 500.00")
     add("--decimal-mark", choices=(".", ","), metavar=".|,", help="the mark before the decimals")
     add("--date-order", choices=("dmy", "mdy", "ymd"), help="how to read 01/02/2026")
-    # Abbreviations that 0.2.0 accepted, and that newer options would make ambiguous.
-    hidden: dict[str, Any] = {"help": argparse.SUPPRESS, "default": argparse.SUPPRESS}
-    add("--t", dest="timeout", type=int, **hidden)
-    add("--n", "--no", dest="node", action="append", **hidden)
-    add("--m", dest="major_units", action="store_true", **hidden)
     return top
 
 

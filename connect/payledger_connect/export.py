@@ -27,9 +27,6 @@ def posted(client: Client, start: int, end: int, options: Namespace) -> Iterator
         assert event["type"] == "payment.posted"
         if not options.original_reference:
             event.pop("original_reference", None)
-        elif "original" in event and "original_reference" not in event:  # older nodes omit it
-            event["original_reference"] = client.payment.get(id=event["id"]).get(
-                "original_reference", "")
         yield event
 
 

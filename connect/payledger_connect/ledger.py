@@ -30,12 +30,7 @@ def now(client: Client) -> tuple[int, str]:
 
 def zone_in_use(client: Client, given: tzinfo | None) -> tzinfo | None:
     """The zone of --tz, or else the ledger's. Warns if the close is not at midnight there."""
-    try:
-        settings = client.period.get()
-    except LedgerError as error:
-        if error.code != "method_not_found":  # a release before 0.3.0
-            raise
-        return given
+    settings = client.period.get()
     name, closed = settings.get("zone"), settings["closed_before"]
     if name and given:
         return given

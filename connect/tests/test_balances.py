@@ -220,7 +220,3 @@ class Basic(BankCase):
                         camt(statement(800, opening=800, first=11, last=13))):
             self.assertEqual(self.check(0, content.replace("PRCD", "OPBD")), [])
         self.check(0, daily(11, 1000, 800, PAYOUT).replace("PRCD", "OPBD"), says=["01-10 to "])
-
-    def test_the_abbreviations_of_release_0_2_0_work(self):
-        self.check(0, csv((10, -200, "payout")).replace(".00", ""), "--t", "9000", "--m",
-                   "--no", self.nodes, f"--n={self.nodes}")

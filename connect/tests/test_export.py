@@ -318,10 +318,6 @@ class Full(ExportCase):
         for wrong in ("fees", "fees=Q", "fees:*=R"):
             self.rejected("like fees=R", "export", "hledger", "--account-type", wrong)
 
-    def test_camt053_takes_the_abbreviation_of_timeout(self):
-        self.rejected("--timeout must be", "export", "camt053", "shop", "--month", "2100-01",
-                      "--t", "0")
-
     def test_hledger_reports_have_the_accounts_by_type(self):
         self.new_ledger()
         open_books(self.client)

@@ -18,7 +18,7 @@ from exit_statuses import REFUSED, USAGE
 from harness import TREE, case
 from import_files import imported, line, pay, restored
 from missing_tool import missing, send
-from releases import release_build
+from releases import THIRD, unpacked
 from restricted_users import key_of, logged_in, pushed_until, uid, user_params
 from rollback import copied, put_all_back, rest
 from state_transfer import caught_up
@@ -195,27 +195,24 @@ async def refusals_without_legs_belong_to_the_accounts_of_their_original(run):
 
 @case(90)
 async def metadata_from_before_the_upgrade_is_reported(run):
-    cluster = run.cluster(nodes=1)
-    cluster.build = release_build("75058d70")
-    cluster.format()
+    cluster, archive, _ = unpacked(run, THIRD, 3)
+    (archive / "data").rename(pathlib.Path(cluster.dir, "data"))
+    for number in cluster.nodes:
+        cluster.vouch(number, check=True)
     cluster.start()
     client = await run.client(cluster, await cluster.wait_leader())
-    await open_books(client)
-    await client.call("payment.create", payment("bank", "shop", 1, metadata=secret("old")))
-    await rest(cluster, 1)
-    cluster.build = run.build
-    cluster.start()
-    client = await run.client(cluster, await cluster.wait_leader())
-    old = await client.settled("payment.create", payment("bank", "shop", 1, metadata=secret("2")))
+    bank, shop = "bank:A", "shop:A"
+    old = await client.settled("payment.create", payment(bank, shop, 1, metadata=secret("old")))
+    before = await readable(client)
     await client.refused("metadata.erase", erasure(old), "not_supported_yet")
-    assert "cluster upgrade" in erase(cluster, "--account", "shop", "--yes", status=REFUSED).stderr
+    assert "cluster upgrade" in erase(cluster, "--account", shop, "--yes", status=REFUSED).stderr
     pay_tool(cluster, "cluster", "upgrade")
-    await client.call("payment.create", payment("bank", "shop", 1, metadata=secret("new")))
+    await client.call("payment.create", payment(bank, shop, 1, metadata=secret("new")))
     await client.refused("metadata.erase", erasure(old), "not_erasable", recorded=False)
-    done = erase(cluster, "--account", "shop", "--yes", status=REFUSED)
+    done = erase(cluster, "--account", shop, "--yes", status=REFUSED)
     assert f"not_erasable: seq {old['seq']} " in done.stdout, done
-    assert "3 found, 1 erased, 2 not erasable" in done.stdout, done
-    assert await readable(client) == [old["seq"] - 1, old["seq"]]
+    assert "4 found, 1 erased, 3 not erasable" in done.stdout, done
+    assert await readable(client) == before and before[-1] == old["seq"]
 
 
 @case(90)

@@ -38,8 +38,7 @@ static void event_take(struct legless *legless, const struct value *event)
 {
     struct legless_refusal refusal = {.seq = member_integer(event, "seq"),
                                       .has_metadata = member(event, "metadata") != NULL};
-    if (member_text(value_first(member(event, "legs")), "debit").size == 0 &&
-        uuid_parse(member_text(event, "original"), &refusal.original) &&
+    if (uuid_parse(member_text(event, "original"), &refusal.original) &&
         uuid_parse(member_text(event, "id"), &refusal.id) &&
         time_parse(member_text(event, "time"), &refusal.time_ns)) {
         write_bytes(&legless->refusals, &refusal, sizeof(refusal));
@@ -49,29 +48,19 @@ static void event_take(struct legless *legless, const struct value *event)
 enum client_exit legless_read(struct console *console, struct legless *legless)
 {
     char cursor[CURSOR_BYTES_MAX] = "";
-    bool filters = true; /* nodes before 0.4.0 can only list all refusals */
     for (bool done = false; !done;) {
         struct reply reply;
         struct json_writer writer = console_params(console);
         json_key(&writer, "types");
         json_raw(&writer, TEXT("[\"payment.refused\"]"));
-        if (filters) {
-            json_field_boolean(&writer, "without_accounts", true);
-        }
+        json_field_boolean(&writer, "without_accounts", true);
         if (cursor[0] != '\0') {
             json_field_string(&writer, "cursor", cursor);
         }
         json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
         enum client_exit end = point_option(console, &writer, "--to", "to");
         json_object_close(&writer);
-        enum call_end sent = CALL_REFUSED;
-        end = end == CLIENT_DONE ? console_send(console, "event.list", &sent, &reply) : end;
-        if (end == CLIENT_DONE && filters && sent == CALL_REFUSED &&
-            text_equal(reply.code, TEXT("unknown_field"))) {
-            filters = false;
-            continue;
-        }
-        end = end == CLIENT_DONE ? console_end(console, sent, &reply) : end;
+        end = end == CLIENT_DONE ? console_call(console, "event.list", &reply) : end;
         if (end != CLIENT_DONE) {
             return end;
         }

@@ -22,7 +22,7 @@ struct legless {
 void legless_init(struct legless *legless);
 void legless_deinit(struct legless *legless);
 
-/* Finds them among all refusals of the ledger, up to --to. Prints any error. */
+/* Reads them all, up to --to. Prints any error. */
 enum client_exit legless_read(struct console *console, struct legless *legless);
 
 /* Matches the refusals that name this payment, and those that name a matched refusal. */
