@@ -198,6 +198,7 @@ def main() -> int:
             INVALID if error.code.endswith("_invalid") else FAILED
     except ImportError as error:
         name = (error.name or "psycopg").partition(".")[0]
+        name = name.replace("_", "-")
         log(f"this command needs {name}: run apt install python3-{name}, or pip install {name} "
             f"({error})")
         return INVALID

@@ -17,11 +17,8 @@ import h11
 
 from .text import Failure
 
-RESPONSE_BYTES_MAX = 64 << 10  # a longer response only ends the connection
+RESPONSE_BYTES_MAX = 64 << 10  # of the head; a longer body only ends the connection
 ERRORS = (OSError, ValueError, http.client.HTTPException, h11.ProtocolError)
-STATUS_LINE = re.compile(rb"\s*HTTP/1\.\d[ \t]+([1-9]\d\d)(?:[ \t\r][^\n]*)?\n")
-HEAD_END = re.compile(rb"\n\r?\n")
-RETRY_AFTER = re.compile(rb"(?im)^retry-after[ \t]*:(.*)")
 
 
 class Response(NamedTuple):
@@ -42,29 +39,9 @@ def parse_proxy(url: str) -> tuple[str, int, dict[str, str]]:
         raise Failure("the proxy must be like http://proxy.example:3128") from None
 
 
-def read_final_head(peer: socket.socket) -> tuple[Response, bytes]:
-    """Returns the final response, and its bytes so far. Only its status line must be valid."""
-    data = b""
-    while True:
-        while not (end := HEAD_END.search(data)) and len(data) < RESPONSE_BYTES_MAX:
-            if not (more := peer.recv(RESPONSE_BYTES_MAX)):
-                break
-            data += more
-        head = data[:end.end()] if end else data
-        if not head:
-            raise ConnectionError("the connection was closed without a response")
-        line = STATUS_LINE.match(head)
-        if not line or int(line[1]) == http.client.SWITCHING_PROTOCOLS:
-            raise ValueError("the response has no valid status line")
-        if int(line[1]) >= http.client.OK:
-            wait = RETRY_AFTER.search(head)
-            return Response(int(line[1]), wait[1].strip().decode("latin-1") if wait else ""), data
-        data = data[len(head):]  # an interim response
-
-
 class Endpoint:
-    """http.client opens the connection, with TLS and a proxy's tunnel. h11 finds the end of a
-    response, and so decides whether the connection can be used again."""
+    """http.client opens the connection, with TLS and a proxy's tunnel. h11 parses the
+    response, and decides whether the connection can be used again."""
 
     def __init__(self, url: str, allow_http: bool, proxy: str | None, seconds_max: float) -> None:
         try:
@@ -114,7 +91,10 @@ class Endpoint:
 
     def next_event(self, peer: socket.socket) -> object:
         while (event := self.protocol.next_event()) is h11.NEED_DATA:
-            self.protocol.receive_data(peer.recv(RESPONSE_BYTES_MAX))
+            data = peer.recv(RESPONSE_BYTES_MAX)
+            if not data and self.protocol.their_state is h11.SEND_RESPONSE:
+                raise ConnectionError("the connection was closed without a response")
+            self.protocol.receive_data(data)
         return event
 
     def exchange(self, body: bytes, headers: dict[str, str]) -> Response:
@@ -123,14 +103,14 @@ class Endpoint:
             *self.headers.items(), *headers.items(), ("Content-Length", str(len(body)))])
         peer.sendall(b"".join(self.protocol.send(one) or b"" for one in (
             request, h11.Data(data=body), h11.EndOfMessage())))
-        response, received = read_final_head(peer)
-        with contextlib.suppress(*ERRORS):  # the status counts, whatever follows it
-            self.protocol.receive_data(received)
-            self.next_event(peer)
+        while not isinstance(head := self.next_event(peer), h11.Response):
+            pass  # an interim response
+        wait = dict(head.headers).get(b"retry-after", b"")
+        with contextlib.suppress(*ERRORS):  # the status counts, whatever the body is
             size = 0
             while size < RESPONSE_BYTES_MAX and isinstance(part := self.next_event(peer), h11.Data):
                 size += len(part.data)
-        return response
+        return Response(head.status_code, wait.decode("latin-1"))
 
     def post(self, body: bytes, headers: dict[str, str]) -> Response:
         """Returns the final response, or raises one of ERRORS."""
@@ -143,7 +123,7 @@ class Endpoint:
                     self.protocol.start_next_cycle()
                 else:
                     self.opener.close()
-                    self.protocol = h11.Connection(h11.CLIENT)
+                    self.protocol = h11.Connection(h11.CLIENT, RESPONSE_BYTES_MAX)
                     self.opener.connect()
                 return self.exchange(body, headers)
             finally:

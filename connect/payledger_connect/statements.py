@@ -16,11 +16,12 @@ from payledger import format_amount
 
 from . import bank_csv
 from .bank_values import Line, Statement
-from .csv_rows import HEAD_BYTES
+from .csv_rows import NOT_TEXT
 from .matching import Matcher
-from .text import Failure, encoding_of, log, quoted
+from .text import Failure, log, quoted
 
 STATEMENTS_MAX = 20_000
+HEAD_BYTES = 4096
 ACCOUNTS_SHOWN_MAX = 20
 DAY = timedelta(1)
 # How the formats start that banks also offer. A SWIFT message can follow a few lines of routing.
@@ -85,7 +86,7 @@ class Statements:
                 with regular_file(self.name) as path:
                     self.read(path)
             except UnicodeError:
-                raise Failure(f"{self.name}: the file is damaged or truncated UTF-16") from None
+                raise Failure(f"{self.name}: the file is {NOT_TEXT}") from None
             except (OSError, ValueError) as error:
                 raise Failure(f"{self.name}: {getattr(error, 'strerror', error)}") from None
         self.order = sorted(range(len(self.all)), key=lambda at: (
@@ -117,8 +118,9 @@ class Statements:
 
     def read(self, path: str) -> None:
         with open(path, "rb") as file:
-            head = file.read(HEAD_BYTES)
-            start = head.decode(encoding_of(head), "replace").lstrip("\ufeff \t\r\n")
+            # The formats show in ASCII, which UTF-16 only pads with zeros.
+            head = file.read(HEAD_BYTES).replace(b"\0", b"")
+            start = head.decode("utf-8", "replace").lstrip("\ufeff\ufffd \t\r\n")
             for name, pattern in OTHER_FORMATS.items():
                 if re.search(pattern, re.sub("\r\n?", "\n", start)):
                     raise ValueError(f"the file is {name}, which this command does not read. "

@@ -1,6 +1,7 @@
 """Errors, and the ways in which text enters and leaves the program."""
 from __future__ import annotations
 
+import math
 import re
 import sys
 from typing import Sequence
@@ -15,12 +16,7 @@ _CONTROL = re.compile("[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-
 _FORMULA = re.compile(r'(^|;)(?=[ "]*[-=+@\uff1d\uff0b\uff0d\uff20])')
 _NEEDS_QUOTES = re.compile('[,;"]')
 _KEY = re.compile(r"plk1_[\w-]+")
-_NOT_TEXT = {
-    b"PK\3\4": "a workbook (.xlsx, .ods) or a ZIP archive",
-    b"\xd0\xcf\x11\xe0": "a workbook (.xls) or another Office document",
-    b"%PDF-": "a PDF document", b"{\\rtf": "a rich text document",
-    b"\x1f\x8b": "compressed with gzip", b"\xff\xfe\0\0": "UTF-32", b"\0\0\xfe\xff": "UTF-32",
-}
+ENCODINGS = ("utf_16", "utf_8", "cp1252")  # by precedence; UTF-16 needs its byte order mark
 
 
 class Failure(Exception):
@@ -56,13 +52,12 @@ def write_row(cells: Sequence[object]) -> None:
     sys.stdout.write(",".join(map(str, cells)) + "\n")
 
 
-def encoding_of(head: bytes) -> str:
-    """The encoding of a file that starts with these bytes. It keeps a byte order mark."""
-    for signature, kind in _NOT_TEXT.items():
-        if head.startswith(signature):
-            raise ValueError(f"the file is {kind}, not UTF-8 or UTF-16 text")
-    if head.startswith(b"\xff\xfe") or head[1:4:2] == b"\0\0":
-        return "utf-16-le"
-    if head.startswith(b"\xfe\xff") or head[0:3:2] == b"\0\0":
-        return "utf-16-be"
-    return "utf-8"
+def encoding_of(content: bytes) -> str:
+    """The first of ENCODINGS in which the whole content is valid, or else UTF-8."""
+    from charset_normalizer import from_bytes  # only the commands that read files need it
+
+    # The library's own ranking guesses from the language, and would garble short references.
+    matches = from_bytes(content, cp_isolation=list(ENCODINGS), threshold=math.inf,
+                         preemptive_behaviour=False)
+    return min((name for match in matches for name in match.could_be_from_charset),
+               key=ENCODINGS.index, default="utf_8")

@@ -88,7 +88,8 @@ class Basic(BankCase):
 
     def test_csv_is_read_in_the_forms_that_people_save(self):
         for content in (
-                PLAIN, PLAIN.encode("utf-8-sig"), PLAIN.encode("utf-16"), PLAIN.encode("utf-16-be"),
+                PLAIN, PLAIN.encode("utf-8-sig"), PLAIN.encode("utf-16"),
+                f"\ufeff{PLAIN}".encode("utf-16-be"),
                 PLAIN.replace("\n", "\r"), PLAIN.replace("\n", ",,\r\n,,,\r\n") + "\x1a",
                 PLAIN.replace(",", "\t"), PLAIN.replace(",", " | "),
                 PLAIN.replace("ü", "u\u0308\u200b"), PLAIN.replace("payout\n", '"payout"'),
@@ -187,6 +188,14 @@ class Basic(BankCase):
                      "1 rows have no amount, the first in line 4"):
             self.assertIn(text, self.err)
 
+    def test_a_file_of_one_line_keeps_its_reference(self):
+        for reference in ("é", "€½ §°", "œ£µ¿"):
+            for encoding in ("utf-8", "utf-16", "cp1252"):
+                done = self.connect(*self.command(
+                    f"2100-01-20,7.00,{reference}\n".encode(encoding), "--no-header", "--column",
+                    "date=1", "--column", "amount=2", "--column", "reference=3"), status=1)
+                self.assertEqual(done.rows()[0]["bank_reference"], reference, encoding)
+
     def test_a_statement_can_come_from_a_pipe(self):
         done = subprocess.run([PROGRAM, "reconcile", "bank", "-", "--node", self.nodes,
                                "--from", "2100-01-13", "--to", "2100-01-14"],
@@ -208,10 +217,11 @@ class Basic(BankCase):
 
     def test_a_bad_csv_file_names_its_cause(self):
         for content, cause in (
-                ("", "empty"), (b"PK\3\4", "workbook"),
-                (PLAIN.encode() + "é\n".encode("cp1252"), "line 4: the file mixes"),
+                ("", "empty"), (b"PK\3\4\x14\0", "workbook"),
+                (PLAIN.encode("utf-16-le"), "order mark"), (PLAIN.encode("utf-32"), "not text"),
+                (PLAIN.encode() + "é\n".encode("cp1252"), "line 2: the file mixes"),
                 (PLAIN.encode("cp850"), "--encoding"), (PLAIN + "\0\n", "line 4 is not"),
-                (PLAIN.encode("utf-16")[:-1], "truncated UTF-16"), (PLAIN[:-2], "no newline"),
+                (PLAIN.encode("utf-16")[:-1], "damaged file"), (PLAIN[:-2], "no newline"),
                 (PLAIN + "x" * 70000, "line 4 is too long"),
                 (PLAIN.replace("amount", "amuont\x1b"), "The columns are 'date', 'amuont?'"),
                 (PLAIN.replace("currency", ""), "--ignore 3"),
@@ -239,6 +249,7 @@ class Basic(BankCase):
                 (PLAIN.replace("-20.00", "1.25E+03"), "rounded"),
                 (PLAIN.replace("2100-01-14", "01/02/2100"), "2100-01-02 or 2100-02-01"),
                 (PLAIN.replace("Mü", '"Mü'), "unbalanced quotes"),
+                (PLAIN.replace("Mü", '"Mü"'), "unbalanced quotes"),
                 (PLAIN.replace("Mü", '"Mü').replace("out", 'out"'), "line break"),
                 (PLAIN + "2100-01-14,1.00\n", "2 fields")):
             with self.subTest(cause=cause):

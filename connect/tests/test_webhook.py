@@ -157,22 +157,21 @@ class Basic(WebhookCase):
         self.assertEqual(sender.log().count("HTTP 500"), 2)
         self.assertNotIn("HTTP 1", sender.log())
 
-    def test_a_valid_status_line_counts_whatever_follows(self):
+    def test_a_valid_head_counts_whatever_follows(self):
         ok, end = "HTTP/1.1 200 OK\r\n", "Content-Length: 0\r\n\r\n"
-        sloppy = [[ok + "Transfer-Encoding: chunked\r\n" * 2 + "\r\n0\r\n\r\n"],
-                  [ok + "Transfer-Encoding: identity\r\n" + end], [ok + "no colon\r\n" + end],
-                  [ok + "Content-Length: 1\r\n" + end], [ok + "X Y : \0\r\n" + end],
-                  [ok + "X: " + "x" * 200000 + "\r\n" + end], ["HTTP/1.0  204\n\n"],
-                  ["HTTP/1.1 103 X\r\nno colon\r\n\r\n", ok + end]]
-        failures = [["HTTP/1.1 500 X\r\nno colon\r\n\r\n" + ok + end],
+        sloppy = [[ok + "Transfer-Encoding: chunked\r\n\r\nno size\r\n"], [ok + end + "more"],
+                  [ok + "X: " + "x" * 60000 + "\r\n" + end], ["HTTP/1.0 204\n\n"]]
+        failures = [["HTTP/1.1 500 X\r\nno colon\r\n\r\n" + ok + end], [ok + "no colon\r\n" + end],
+                    [ok + "X: " + "x" * 200000 + "\r\n" + end],
                     ["HTTP/1.1 2000 X\r\n" + end], ["hello\r\n" + ok + end]]
         open_books(self.client)
         for _ in sloppy:
             pay(self.client, "bank", "shop", 1)
         self.server.answers = failures + sloppy
-        self.start(*self.command("--from", "0"), patch=QUICK)
+        sender = self.start(*self.command("--from", "0"), patch=QUICK)
         self.wait_delivered()
         self.assertEqual(self.ids(), self.expected()[:1] * len(failures) + self.expected())
+        self.assertRegex(sender.log(), "illegal header line: .*no colon")
 
     def test_a_proxy_is_used_only_on_request(self):
         open_books(self.client)

@@ -8,7 +8,7 @@ RUN /source/scripts/install-deps --package && /source/scripts/package --to /pack
 FROM debian:13-slim AS python
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates python3-defusedxml \
-        python3-h11 python3-psycopg tzdata \
+        python3-charset-normalizer python3-h11 python3-psycopg tzdata \
     && rm -r /var/lib/apt/lists/*
 
 # Without a shell, only WORKDIR creates a directory, and only COPY sets its owner.
