@@ -11,6 +11,8 @@ import (
 // compact JSON with plain values itself, and hands every other value to encoding/json. Once it has
 // failed, its output must be discarded. Unlike encoding/json, it matches the case of names, and may
 // resolve a repeated name differently. A node sends each name once, in lower case.
+//
+// Without it, a coalesced payment costs a third more CPU time in bench/clients.go.
 type scanner struct {
 	rest   []byte
 	failed bool
