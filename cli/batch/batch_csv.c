@@ -72,8 +72,7 @@ static enum status cell_amount(struct batch_parser *parser, struct text amount,
     }
     const bool clear = scale == 0 || parser->options->layout.major_units ||
                        number.size < amount.size || amount_has_mark(number, scale, mark_of(parser));
-    const enum status status = clear ? STATUS_OK : batch_excuse(parser);
-    if (status == STATUS_NOT_FOUND) {
+    if (!clear) {
         char whole[AMOUNT_TEXT_BYTES];
         amount_format((i128)*minor, scale, whole);
         return batch_fail(parser,
@@ -82,7 +81,7 @@ static enum status cell_amount(struct batch_parser *parser, struct text amount,
                           batch_shown(amount), amount.data, (int)currency.size, currency.data,
                           (unsigned)scale, whole);
     }
-    return status;
+    return STATUS_OK;
 }
 
 /* Whether only the decimal mark that the separator does not suggest makes a number of this cell. */
@@ -139,9 +138,8 @@ static enum status deadline_check(struct batch_parser *parser, struct text until
     const bool is_named =
         parser->options->layout.values[COLUMN_VALID_UNTIL] != NULL ||
         memchr(parser->columns, COLUMN_VALID_UNTIL, parser->columns_count) != NULL;
-    const enum status status = is_named && until.size == 0 ? batch_excuse(parser) : STATUS_OK;
-    return status != STATUS_NOT_FOUND
-               ? status
+    return !is_named || until.size > 0
+               ? STATUS_OK
                : batch_fail(parser, "valid_until is empty: give a time. If no line has a deadline, "
                                     "remove the column or skip it with --ignore");
 }

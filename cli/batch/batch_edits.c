@@ -1,4 +1,4 @@
-/* Decides whether lines that are not paid yet may be paid ones that were edited. */
+/* Decides whether lines that are not paid yet may be paid ones, edited or under other ids. */
 #include "cli/batch/batch_edits.h"
 
 #include "base/check.h"
@@ -13,6 +13,7 @@
 enum {
     SHOWN_MAX = 50, /* a whole column may have been edited */
     SHOWN_BYTES = 512,
+    OLD_LINES_MAX = 8,     /* a malformed line left no record, and may have been corrected since */
     PREFIX_TEXT_BYTES = 15 /* "5a5a5a5a-5a5a-8" */
 };
 static_assert(PREFIX_TEXT_BYTES == 2 * IDENTIFIER_PREFIX_BYTES + 3, "two dashes, the version");
@@ -62,14 +63,6 @@ static enum status wanted_make(struct edits *edits)
         }
     }
     qsort(edits->wanted, edits->wanted_count, sizeof(*edits->wanted), digest_compare);
-    for (uint32_t i = 0; i < count; i++) {
-        const struct batch_item item = batch_file_item(edits->file, i);
-        if (item.old_paid) {
-            struct wanted *wanted = wanted_find(edits, &item.content);
-            assert(wanted != NULL && wanted->left > 0);
-            wanted->left -= 1;
-        }
-    }
     return STATUS_OK;
 }
 
@@ -280,7 +273,7 @@ static enum client_exit new_show(struct edits *edits)
         const struct batch_item item = batch_file_item(edits->file, i);
         const struct wanted *wanted = wanted_find(edits, &item.content);
         assert(wanted != NULL || !item.derived);
-        if (!item.derived || item.old_paid || item.number + wanted->left < item.equals) {
+        if (!item.derived || item.number + wanted->left < item.equals) {
             continue;
         }
         if (count < SHOWN_MAX) {
@@ -339,5 +332,67 @@ enum client_exit batch_edits_find(struct console *console, const struct batch_fi
     free(edits.wanted);
     buffer_deinit(&edits.gone);
     buffer_deinit(&edits.parser.content);
+    return end;
+}
+
+/* ---- the ids of release ce315c18 ------------------------------------------------------------ */
+
+/* A key finds only the payments of its accounts. *line stays as it is if the key sees none. */
+static enum client_exit visible_line_find(struct console *console, const struct batch_file *file,
+                                          uint64_t *line)
+{
+    const char *const sides[] = {"debit", "credit"};
+    struct message_reader *reader = NULL;
+    if (message_reader_open(&reader, MESSAGE_BYTES_MAX) != STATUS_OK) {
+        return console_fail(console, "out of memory");
+    }
+    enum client_exit end = CLIENT_DONE;
+    struct reply reply = {.result = NULL};
+    for (uint32_t i = 0; i < file->items_count && end == CLIENT_DONE && reply.result == NULL; i++) {
+        const struct batch_item item = batch_file_item(file, i);
+        const struct text json = {(const char *)file->json.data + item.offset, item.size};
+        const struct value *payment = NULL;
+        struct failure failure;
+        if (message_parse(reader, json, &payment, &failure) != CODE_OK) {
+            end = console_fail(console, "out of memory");
+        }
+        for (size_t k = 0; k < ARRAY_COUNT(sides) && end == CLIENT_DONE && reply.result == NULL;
+             k++) {
+            console_param(console, "id", member_text(first_leg(payment), sides[k]));
+            end = console_find(console, "account.get", &reply);
+        }
+        *line = reply.result != NULL ? item.line : *line;
+    }
+    message_reader_close(reader);
+    return end;
+}
+
+enum client_exit batch_old_ids_find(struct console *console, const struct batch_file *file,
+                                    struct text name, struct text bytes)
+{
+    uint64_t first = 1;
+    enum client_exit end = file != NULL ? visible_line_find(console, file, &first) : CLIENT_DONE;
+    uint32_t left = OLD_LINES_MAX;
+    for (uint64_t line = 1; end == CLIENT_DONE && left > 0 && bytes.size > 0; line++) {
+        const struct text text = csv_line_take(&bytes);
+        if (line < first || blanks_trim(text).size == 0) {
+            continue;
+        }
+        left -= 1;
+        const struct uuid uuid = identifier_by_line(name, line, text);
+        char id[UUID_TEXT_BYTES];
+        struct reply reply;
+        uuid_format(&uuid, id);
+        console_param(console, "id", text_of(id));
+        end = console_find(console, "payment.get", &reply);
+        if (end == CLIENT_DONE && reply.result != NULL) {
+            end = console_fail(
+                console,
+                "nothing was sent: release ce315c18 sent line %llu of this file as payment %s. "
+                "Finish the file with payledger 0.6.3, and keep its lines and its name: this "
+                "release derives other ids, and would pay it again",
+                (unsigned long long)line, id);
+        }
+    }
     return end;
 }

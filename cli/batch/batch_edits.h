@@ -20,4 +20,12 @@
 enum client_exit batch_edits_find(struct console *console, const struct batch_file *file,
                                   const char *name);
 
+/*
+ * Release ce315c18 derived an id from the name as typed, the line's number and its text. Looks up
+ * the first payments of `bytes` under those ids, and prints a message if one exists.
+ * file: NULL if it was rejected. The edit that its error suggests would hide the old ids.
+ */
+enum client_exit batch_old_ids_find(struct console *console, const struct batch_file *file,
+                                    struct text name, struct text bytes);
+
 #endif

@@ -39,12 +39,6 @@ int batch_shown(struct text text)
     return text.size < 60 ? (int)text.size : 60;
 }
 
-enum status batch_excuse(const struct batch_parser *parser)
-{
-    const struct batch_options *options = parser->options;
-    return options->is_old != NULL ? options->is_old(options->data) : STATUS_NOT_FOUND;
-}
-
 /* ---- one item ----------------------------------------------------------------------------- */
 
 enum status batch_own_id(struct batch_parser *parser, struct text id, struct batch_item *item)
@@ -53,14 +47,13 @@ enum status batch_own_id(struct batch_parser *parser, struct text id, struct bat
         return batch_fail(parser, "id '%.*s': must be a UUID; your own number goes in reference",
                           batch_shown(id), id.data);
     }
-    const enum status status = parser->options->name != NULL ? batch_excuse(parser) : STATUS_OK;
-    if (status == STATUS_NOT_FOUND) {
+    if (parser->options->name != NULL) {
         parser->hopeless = true;
         return batch_fail(
             parser, "the payment has an id, and --name would give it another. Send it the same way "
                     "as before, by its id or by --name: switching would pay it again");
     }
-    return status;
+    return STATUS_OK;
 }
 
 enum status batch_content_begin(struct batch_parser *parser, uint32_t legs_count)
@@ -196,12 +189,7 @@ static enum status items_compare(struct batch_parser *parser)
             return batch_fail(parser, "line %llu has the same id: each payment needs its own",
                               (unsigned long long)first.line);
         }
-        const bool differs = item.derived && !notes_same(parser->file, &item, &first);
-        const enum status status = differs ? batch_excuse(parser) : STATUS_OK;
-        if (status == STATUS_AGAIN) {
-            return status;
-        }
-        if (status == STATUS_NOT_FOUND) {
+        if (item.derived && !notes_same(parser->file, &item, &first)) {
             return batch_fail(
                 parser,
                 "pays the same as line %llu, and only metadata or effective_at differ, so a retry "
@@ -374,9 +362,6 @@ struct batch_item batch_file_item(const struct batch_file *file, uint32_t index)
 
 struct uuid batch_item_id(const struct batch_item *item, struct batch_try try)
 {
-    if (item->old && try.attempt == BATCH_ATTEMPT_OLD) {
-        return item->old_id;
-    }
     return item->derived
                ? identifier_derived(item->id.bytes, &item->content, try.number, try.attempt)
                : item->id;

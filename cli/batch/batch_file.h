@@ -20,12 +20,9 @@
 #include "ledger/model/types.h"
 
 struct batch_item {
-    uint64_t line;  /* from 1 */
-    bool derived;   /* its ids are derived from its content */
-    struct uuid id; /* and begin as this one does; else this is its id */
-    bool old;       /* the ledger has old_id: see batch_old.h */
-    bool old_paid;  /* and has posted it */
-    struct uuid old_id;
+    uint64_t line;         /* from 1 */
+    bool derived;          /* its ids are derived from its content */
+    struct uuid id;        /* and begin as this one does; else this is its id */
     struct digest content; /* what it pays, and the batch's name */
     size_t metadata;       /* of one whose ids are derived: where it stands in batch_file.json */
     size_t metadata_size;  /* 0: there is none */
@@ -100,8 +97,6 @@ struct batch_options {
      * neither; STATUS_AGAIN after a message. */
     enum status (*currency)(void *data, struct text debit, struct text credit,
                             char code[CURRENCY_CODE_BYTES_MAX + 1]);
-    /* Whether release ce315c18 has sent this file, as batch_old_find says it. NULL: it has not. */
-    enum status (*is_old)(void *data);
     /* Whether the code of another currency starts with this one. NULL: the text is known to be
      * complete, so its last line needs no newline. */
     bool (*is_prefix)(void *data, struct text currency);
@@ -125,9 +120,6 @@ enum status MUST_CHECK batch_file_parse(struct batch_file *file, struct text byt
 void batch_file_deinit(struct batch_file *file);
 
 struct batch_item batch_file_item(const struct batch_file *file, uint32_t index);
-
-/* The attempt that has an item's old_id. Attempt 0 follows it: the number wraps. */
-#define BATCH_ATTEMPT_OLD UINT32_MAX
 
 /* Which id of an item: an attempt at one of its equals, both from 0. */
 struct batch_try {

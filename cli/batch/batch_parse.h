@@ -39,13 +39,6 @@ enum status batch_fail(struct batch_parser *parser, const char *format, ...)
 /* How much of a text an error shows, for "%.*s". */
 int batch_shown(struct text text);
 
-/*
- * For what release ce315c18 accepted and this one rejects. A file that it has sent stays valid,
- * because an edit would give its paid lines other ids. STATUS_OK: accept; STATUS_NOT_FOUND: reject;
- * STATUS_AGAIN.
- */
-enum status MUST_CHECK batch_excuse(const struct batch_parser *parser);
-
 /* The item has an id of its own. */
 enum status MUST_CHECK batch_own_id(struct batch_parser *parser, struct text id,
                                     struct batch_item *item);

@@ -537,7 +537,7 @@ enum client_exit batch_send(struct batch_run *run)
     }
     for (uint32_t i = 0; i < items_count; i++) {
         const struct batch_item item = batch_file_item(run->file, i);
-        run->outcomes[i].try = (struct batch_try){item.number, item.old ? BATCH_ATTEMPT_OLD : 0};
+        run->outcomes[i].try = (struct batch_try){item.number, 0};
     }
     enum client_exit end = run_begin(run);
     if (end == CLIENT_DONE && run->atomic && run->file->holds_count > 0) {

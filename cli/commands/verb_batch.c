@@ -14,8 +14,6 @@
 #include "cli/console/table.h"
 #include "gateway/json/plain_text.h"
 
-#include "cli/batch/batch_old.h"
-
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -105,7 +103,8 @@ struct asker {
     struct console *console;
     enum client_exit end;
     struct account_currency *accounts; /* ACCOUNTS_KNOWN_MAX, by a hash of their ids */
-    struct batch_old old;
+    struct text name;                  /* as typed */
+    struct text bytes;                 /* the file */
     bool zone_asked;
     enum client_exit zone_end;
     struct zone zone;
@@ -182,14 +181,6 @@ static enum status currency_ask(void *data, struct text debit, struct text credi
     return status;
 }
 
-static enum status old_ask(void *data)
-{
-    struct asker *asker = data;
-    const enum status status = batch_old_find(&asker->old);
-    asker->end = asker->old.end;
-    return status;
-}
-
 static enum client_exit batch_parse(struct asker *asker, struct batch_file *file, const char *name)
 {
     struct console *console = asker->console;
@@ -199,7 +190,6 @@ static enum client_exit batch_parse(struct asker *asker, struct batch_file *file
                                     .zone = zone_ask,
                                     .scale = scale_ask,
                                     .currency = currency_ask,
-                                    .is_old = name[0] != '\0' ? old_ask : NULL,
                                     .is_prefix = prefix_ask,
                                     .data = asker};
     if (layout_read(console, &options.layout) != CLIENT_DONE) {
@@ -209,18 +199,19 @@ static enum client_exit batch_parse(struct asker *asker, struct batch_file *file
     if (asker->accounts == NULL) {
         return console_fail(console, "out of memory");
     }
-    enum status status = batch_file_parse(file, asker->old.bytes, &options, error);
+    enum status status = batch_file_parse(file, asker->bytes, &options, error);
     free(asker->accounts);
     asker->end = asker->zone_end != CLIENT_DONE ? asker->zone_end : asker->end;
+    if (options.name != NULL && asker->end == CLIENT_DONE) {
+        asker->end = batch_old_ids_find(console, status == STATUS_OK ? file : NULL, asker->name,
+                                        asker->bytes);
+    }
     if (status != STATUS_OK && asker->end != CLIENT_DONE) {
         return asker->end;
     }
     if (status != STATUS_OK) {
         return console_fail(console, "%s: %s", strcmp(path, "-") == 0 ? "standard input" : path,
                             error);
-    }
-    if (options.name != NULL && old_ask(asker) == STATUS_OK) {
-        batch_old_mark(&asker->old, file);
     }
     if (asker->end != CLIENT_DONE) {
         batch_file_deinit(file);
@@ -230,13 +221,10 @@ static enum client_exit batch_parse(struct asker *asker, struct batch_file *file
 
 enum { NAME_ROOM = PLAIN_FORM_ROOM + 1 };
 
-/*
- * What looks like the same name must be the same: another one pays everything again. So a name that
- * is not plain is refused, unless release ce315c18 has sent the file under it.
- */
+/* What looks like the same name must be the same: another one pays everything again. */
 static enum client_exit name_read(struct asker *asker, char name[NAME_ROOM])
 {
-    const struct text text = asker->old.name;
+    const struct text text = asker->name;
     const char *fault = text.size == 0                      ? "must not be empty"
                         : text.size > NORMAL_FORM_BYTES_MAX ? "must have at most 512 bytes"
                         : !json_utf8_valid(text)            ? "must be UTF-8"
@@ -246,10 +234,13 @@ static enum client_exit name_read(struct asker *asker, char name[NAME_ROOM])
         const struct text form = plain_form(text, name);
         memmove(name, form.data, form.size);
         name[form.size] = '\0';
-        fault = fault != NULL && form.size > 0 && old_ask(asker) != STATUS_NOT_FOUND ? NULL : fault;
+        if (fault != NULL && form.size > 0) {
+            asker->end = batch_old_ids_find(asker->console, NULL, text, asker->bytes);
+        }
     }
-    return fault == NULL ? asker->end
-                         : console_usage(asker->console, "--name '%.80s': %s", text.data, fault);
+    return fault == NULL || asker->end != CLIENT_DONE
+               ? asker->end
+               : console_usage(asker->console, "--name '%.80s': %s", text.data, fault);
 }
 
 /* name: empty without --name. */
@@ -269,14 +260,13 @@ static enum client_exit batch_read(struct console *console, struct batch_file *f
         end = console_fail(console, "%s: the file %s. Payments must be CSV or JSON lines in UTF-8",
                            path, fault);
     }
-    struct asker asker = {
-        .console = console,
-        .end = CLIENT_DONE,
-        .old = {.console = console, .name = text_of(given != NULL ? given : ""), .bytes = text}};
+    struct asker asker = {.console = console,
+                          .end = CLIENT_DONE,
+                          .name = text_of(given != NULL ? given : ""),
+                          .bytes = text};
     name[0] = '\0';
     end = end == CLIENT_DONE && given != NULL ? name_read(&asker, name) : end;
     end = end == CLIENT_DONE ? batch_parse(&asker, file, name) : end;
-    batch_old_deinit(&asker.old);
     buffer_deinit(&decoded);
     buffer_deinit(&bytes);
     return end;
