@@ -257,8 +257,8 @@ static enum client_exit batch_read(struct console *console, struct batch_file *f
     struct text text = {(const char *)bytes.data, bytes.size};
     const char *fault = end == CLIENT_DONE ? encoding_decode(&text, &decoded) : NULL;
     if (fault != NULL) {
-        end = console_fail(console, "%s: the file %s. Payments must be CSV or JSON lines in UTF-8",
-                           path, fault);
+        end = console_fail(console, "%s: the file %s. Save it as CSV or JSON lines in UTF-8", path,
+                           fault);
     }
     struct asker asker = {.console = console,
                           .end = CLIENT_DONE,

@@ -81,7 +81,7 @@ def unpacked(run, folder):
     (root / "dev/null").touch()
     (root / "etc/hosts").write_text(f"127.0.0.1 {HOSTS[1]}\n")
     (root / "etc/resolv.conf").write_text("nameserver 127.0.0.1\n")
-    (root / "data/cluster.conf").write_text(CONFIG)
+    (root / "data/cluster.conf").write_text(CONFIG, "utf-16")
     os.chown(root / "data", USER, USER)
     return root, root / "opt/a b:c" / name
 
@@ -97,6 +97,11 @@ async def pays_and_repairs_itself(root):
     root.client("account", "open", "shop", "EUR")
     assert "posted: bank to shop" in root.client("pay", "bank", "shop", "12.50 EUR")
     assert "+05:30" in root.client("statement", "shop", "--tz", "Asia/Kolkata", "--csv")
+    rows = "\ufeffdebit,credit,amount,currency,reference\nshop,bank,1.00,EUR,caf\u00e9 \U00020bb7\n"
+    for encoding, outcome in (("utf-16-le", "1 posted, "), ("utf-16-be", "1 posted before")):
+        (root.path / "data/file.csv").write_text(rows, encoding)
+        assert outcome in root.client("batch", "/data/file.csv", "--name", "saved")
+    assert "caf\u00e9 \U00020bb7" in root.client("statement", "shop", "--csv")
 
     # A node on a copied directory executes /proc/self/exe in its own place when it rejoins, and
     # as a child to check a transferred ledger.
@@ -110,7 +115,7 @@ async def pays_and_repairs_itself(root):
     async def repaired():
         return not (data / "damaged").exists() and (data / "raft.old").exists()
     await wait_until("the repair of node 2", 30, repaired, 0.2)
-    assert "12.50" in root.client("account", "get", "shop", "--node", f"{HOSTS[2]}:7202")
+    assert "11.50" in root.client("account", "get", "shop", "--node", f"{HOSTS[2]}:7202")
     assert node.poll() is None and "fetch:" in (root.path / "node2.log").read_text()
     assert Path(f"/proc/{node.pid}/comm").read_text() == "payledgerd\n"
 
@@ -129,6 +134,7 @@ async def three_nodes_pay_in_an_empty_root_directory(run):
         assert not list(archive.glob("lib/libraft*"))  # see cmake/static_raft.cmake
         sources = (archive / "licenses/README").read_text()
         assert "source glibc=" in sources and "source raft=" in sources, sources
+        assert "source libunistring=" in sources, sources
         assert "linking exception" in (archive / "licenses/libraft0.copyright").read_text()
 
         (archive / "lib").rename(archive / "gone")

@@ -27,25 +27,35 @@ static void test_saved_forms_become_utf8(void **state)
     check(TEXT("x\ry\n"), "x\ry\n", NULL);
     check(TEXT("\xff\xfex\0\xe4\0\r\0"), "x\xc3\xa4\n", NULL);
     check(TEXT("\xfe\xff\xd8\x3d\xde\x00"), "\xf0\x9f\x98\x80", NULL);
-    check(TEXT("x\0y\0"), "xy", NULL);
-    check(TEXT("\0x\0y"), "xy", NULL);
+    check(TEXT("\xff\xfe"), "", NULL);
 }
 
-static void test_other_files_are_named(void **state)
+static void test_other_files_are_rejected(void **state)
 {
     (void)state;
-    check(TEXT("PK\3\4x"), NULL, "workbook");
-    check(TEXT("\xff\xfe\0\0x\0\0\0"), NULL, "UTF-32");
-    check(TEXT("\xff\xfex\0y"), NULL, "truncated UTF-16");
-    check(TEXT("\xff\xfe\x3d\xd8"), NULL, "truncated UTF-16");
-    check(TEXT("\xff\xfex\0\0\0"), NULL, "damaged");
+    const struct text files[] = {TEXT("PK\3\4x"),
+                                 TEXT("\xd0\xcf\x11\xe0"),
+                                 TEXT("\x1f\x8b"),
+                                 TEXT("x\0y\0"),
+                                 TEXT("\0x\0y"),
+                                 TEXT("\n\0x\0"), /* UTF-16 without a mark */
+                                 TEXT("\xff\xfe\0\0x\0\0\0"),
+                                 TEXT("\0\0\xfe\xff\0\0\0x"), /* UTF-32 */
+                                 TEXT("\xff\xfex\0y"),
+                                 TEXT("\xff\xfe\x3d\xd8"),
+                                 TEXT("\xff\xfe\x3d\xd8x\0"),
+                                 TEXT("\xff\xfe\x00\xdex\0"),
+                                 TEXT("\xff\xfex\0\0\0")};
+    for (size_t i = 0; i < ARRAY_COUNT(files); i++) {
+        check(files[i], NULL, "not text in UTF-8 or in UTF-16 with a byte order mark");
+    }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_saved_forms_become_utf8),
-        cmocka_unit_test(test_other_files_are_named),
+        cmocka_unit_test(test_other_files_are_rejected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
