@@ -37,7 +37,7 @@ def account_in(cells: list[str]) -> str:
     """Almost any word can be an id, so not even a header proves which column has the accounts."""
     if len(cells) > 1:
         raise BadList("cannot tell which cell is the account. Save only the column of the accounts")
-    if not ACCOUNT_OR_PATTERN.fullmatch(cells[0]):
+    if not ACCOUNT_OR_PATTERN.fullmatch(cells[0]) or cells[0].endswith(":"):
         raise BadList(f"{cells[0][:80]!a} is neither an account id nor a pattern such as mule:*")
     return cells[0]
 

@@ -90,23 +90,43 @@ static bool is_contrary(const struct batch_parser *parser, struct text cell)
     const bool point = mark_of(parser) == AMOUNT_MARK_USUALLY_POINT;
     struct text currency;
     u128 minor = 0;
-    (void)money_split(cell, &cell, &currency);
-    while (cell.size > 0 && strchr("-$ ", cell.data[0]) != NULL) {
+    while (cell.size > 0 && strchr("-+($ ", cell.data[0]) != NULL) {
         cell = (struct text){cell.data + 1, cell.size - 1};
     }
+    while (cell.size > 0 && strchr("-) ", cell.data[cell.size - 1]) != NULL) {
+        cell.size -= 1;
+    }
+    (void)money_split(cell, &cell, &currency);
+    cell =
+        cell.size > 0 && cell.data[0] == '-' ? (struct text){cell.data + 1, cell.size - 1} : cell;
     return amount_typed(cell, CURRENCY_SCALE_MAX, point ? AMOUNT_MARK_POINT : AMOUNT_MARK_COMMA,
                         &minor) == AMOUNT_SYNTAX &&
            amount_typed(cell, CURRENCY_SCALE_MAX, point ? AMOUNT_MARK_COMMA : AMOUNT_MARK_POINT,
                         &minor) != AMOUNT_SYNTAX;
 }
 
+static bool mark_is_assumed(const struct batch_parser *parser)
+{
+    const enum amount_mark mark = mark_of(parser);
+    return mark == AMOUNT_MARK_USUALLY_POINT || mark == AMOUNT_MARK_USUALLY_COMMA;
+}
+
+void batch_csv_title(struct batch_parser *parser)
+{
+    struct csv_row row;
+    (void)csv_split(&parser->lines, false, &row);
+    for (uint32_t i = 0; i < row.count && mark_is_assumed(parser); i++) {
+        if (parser->contrary_line == 0 && is_contrary(parser, row.cells[i])) {
+            parser->contrary_line = parser->line;
+        }
+    }
+}
+
 /* The separator settles 1,500 only if no amount contradicts it, even in an ignored column. */
 static enum status mark_check(struct batch_parser *parser, const struct csv_row *row,
                               struct text number)
 {
-    const enum amount_mark mark = mark_of(parser);
-    if ((mark != AMOUNT_MARK_USUALLY_POINT && mark != AMOUNT_MARK_USUALLY_COMMA) ||
-        (parser->assuming_line != 0 && parser->contrary_line != 0)) {
+    if (!mark_is_assumed(parser) || (parser->assuming_line != 0 && parser->contrary_line != 0)) {
         return STATUS_OK;
     }
     u128 minor = 0;
@@ -124,7 +144,7 @@ static enum status mark_check(struct batch_parser *parser, const struct csv_row 
     if (parser->assuming_line == 0 || parser->contrary_line == 0) {
         return STATUS_OK;
     }
-    const bool point = mark == AMOUNT_MARK_USUALLY_POINT;
+    const bool point = mark_of(parser) == AMOUNT_MARK_USUALLY_POINT;
     return batch_fail(parser,
                       "the %s in the amount of line %llu could mark thousands or decimals, because "
                       "line %llu is written for a decimal %s: use --decimal-mark",

@@ -185,6 +185,7 @@ enum status batch_csv_head(struct batch_parser *parser)
         parser->header_line = header_find(parser);
     }
     if (parser->line < parser->header_line) {
+        batch_csv_title(parser);
         return title_check(parser);
     }
     const char *fault = csv_split(&parser->lines, false, &row);

@@ -63,5 +63,7 @@ enum status MUST_CHECK batch_json_line(struct batch_parser *parser);
 /* Takes the lines up to the header, which sets columns_count. */
 enum status MUST_CHECK batch_csv_head(struct batch_parser *parser);
 enum status MUST_CHECK batch_csv_line(struct batch_parser *parser);
+/* Notes whether a line above the header, such as a total, contradicts the usual decimal mark. */
+void batch_csv_title(struct batch_parser *parser);
 
 #endif

@@ -66,6 +66,9 @@ static enum client_exit layout_read(struct console *console, struct batch_layout
                     console, "%s %.80s: must be %s, once for each of the fields " BATCH_FIELDS,
                     option, value, console->args.options[i].option->value);
             }
+            if (list == layout->values && value[size + 1] == '\0') {
+                return console_usage(console, "--set %s: the value is empty", value);
+            }
             list[column] = value + size + 1;
         } else if (strcmp(option, "--ignore") == 0) {
             layout->ignored[layout->ignored_count++] = value;
@@ -493,7 +496,8 @@ static enum client_exit batch_end(const struct batch_run *run)
             (void)fprintf(out, "%llu pending, ", (unsigned long long)counts.pending);
         }
         if (counts.holds > 0) {
-            (void)fprintf(out, "%llu holds, ", (unsigned long long)counts.holds);
+            (void)fprintf(out, "%llu hold%s, ", (unsigned long long)counts.holds,
+                          counts.holds == 1 ? "" : "s");
         }
         (void)fprintf(out, "%llu posted, %llu posted before, %llu refused, ",
                       (unsigned long long)counts.posted, (unsigned long long)counts.posted_before,

@@ -105,10 +105,14 @@ static enum client_exit accounts_select(struct console *console, const char *pat
 
 static enum client_exit absent_fail(struct console *console, const struct search *search)
 {
+    const char *id = search->absent;
     (void)console_fail(console,
-                       "there is no account %s. To erase every account under it, write "
-                       "--account '%s:*'",
-                       search->absent, search->absent);
+                       "there is no account %s. If you mean every account under it, write "
+                       "--account '%s%s*'%s",
+                       id, id, id[strlen(id) - 1] == ':' ? "" : ":",
+                       args_has(&console->args, "--related")
+                           ? ". For refusals that name this id itself, omit --related"
+                           : "");
     return CLIENT_REFUSED;
 }
 

@@ -155,7 +155,7 @@ static enum client_exit login_tell(struct console *console)
             console->errors,
             "refused: the cluster requires an API key, and does not know the key in %s "
             "(login_required). Put this cluster's key in PAYLEDGER_KEY. `payledger access "
-            "close` saves each cluster's key in that directory\n",
+            "close` saves each cluster's key beside that file, as key-CLUSTER-RANDOM\n",
             key->path);
     } else {
         (void)fprintf(

@@ -154,7 +154,7 @@ class Running:
         self.process = subprocess.Popen(
             ["setpriv", "--pdeathsig", "KILL", *program, *arguments], stderr=handle,
             stdout=subprocess.DEVNULL,
-            env={**os.environ, "PAYLEDGER_NODES": nodes, "PAYLEDGER_KEY": key})
+            env={**os.environ, "PAYLEDGER_NODES": nodes, **({"PAYLEDGER_KEY": key} if key else {})})
         os.close(handle)
 
     def log(self):
@@ -229,7 +229,8 @@ class Case(unittest.TestCase):
     def connect(self, *arguments, status=0, key=""):
         """Runs a command that ends by itself. It runs in this process, which is much cheaper."""
         out, err = io.StringIO(), io.StringIO()
-        with mock.patch.dict(os.environ, PAYLEDGER_NODES=self.nodes, PAYLEDGER_KEY=key), \
+        variables = {"PAYLEDGER_KEY": key} if key else {}
+        with mock.patch.dict(os.environ, variables, PAYLEDGER_NODES=self.nodes), \
                 mock.patch("sys.argv", ["payledger-connect", *map(str, arguments)]), \
                 mock.patch("signal.signal"), \
                 contextlib.redirect_stdout(out), contextlib.redirect_stderr(err):

@@ -76,7 +76,7 @@ static void omissions_check(struct fields *fields, const struct command *command
                    fields_has(fields, i)) {
             assert(fields->specs[i - 1].number == FIELD_MAX);
             fields_fail(fields, i - 1, CODE_MISSING_FIELD,
-                        "per needs max; for a mandate without a limit, omit both");
+                        "per needs max; for a mandate without a limit, omit per too");
         }
     }
 }

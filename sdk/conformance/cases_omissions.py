@@ -75,9 +75,8 @@ for (const attempt of [
   () => client.call('payment.simulate', { mode: 'atomic', items }),
   async () => new Client({ key: undefined }),
 ]) console.log(await attempt().then(() => 'sent', (error) => error.message.split(':')[0]))
-""", PAYLEDGER_KEY="") == ("sent\nhold_seconds must not be undefined\n"
-                           + "items[0].amount must not be undefined\n" * 2
-                           + "key must not be undefined\n")
+""") == ("sent\nhold_seconds must not be undefined\n"
+         + "items[0].amount must not be undefined\n" * 2 + "key must not be undefined\n")
 
 
 @case(lambda target: target.language != "go")  # Go has no such option
@@ -89,6 +88,11 @@ async def a_null_key_selects_no_other(t):
             if t.target.python else \
             "import { Client } from 'payledger'\nawait new Client({ key: '' }).ledger.info()"
         await t.script(program, PAYLEDGER_KEY=new_key())
+        await t.script(program, PAYLEDGER_KEY="")
+        program = ("from payledger import Client\ntry: Client()\nexcept ValueError as e: print(e)"
+                   if t.target.python else "import { Client } from 'payledger'\n"
+                   "try { new Client() } catch (error) { console.log(error.message) }")
+        assert "PAYLEDGER_KEY is empty" in await t.script(program, PAYLEDGER_KEY="")
 
 
 @case(quick=True)

@@ -193,6 +193,8 @@ async def the_program_of_the_main_readme_needs_no_accounts(t):
 async def an_unknown_field_points_to_metadata(t):
     outcome = await (await t.client()).one(t.pay(description="lunch"))
     failed(outcome, "TypeError", says="your own data in metadata")
+    outcome = await (await t.client()).one(t.pay(hold_seconds=60))
+    failed(outcome, "TypeError", says="needs another method")
     outcome = await (await t.client()).one(t.pay(to="shop"))
     failed(outcome, "TypeError", says="accounts are debit and credit")
 

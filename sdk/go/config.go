@@ -73,8 +73,10 @@ func (c *Config) complete() (*tls.Config, error) {
 	}
 	if c.Anonymous {
 		c.key = ""
-	} else if c.key == "" {
-		c.key = os.Getenv("PAYLEDGER_KEY")
+	} else if key, isSet := os.LookupEnv("PAYLEDGER_KEY"); c.key == "" && isSet {
+		if c.key = key; strings.TrimSpace(key) == "" {
+			return nil, invalid("PAYLEDGER_KEY is empty: set it to an API key, or unset it")
+		}
 	}
 	if c.key = strings.TrimSpace(c.key); c.key != "" && !keyText.MatchString(c.key) {
 		return nil, invalid("the key is malformed: an API key is plk1_ followed by 43 characters")

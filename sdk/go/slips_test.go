@@ -181,8 +181,10 @@ func TestSettingsHaveSafeForms(t *testing.T) {
 	key, fingerprint := payledger.NewKey()
 	must(ledger.Client.User.Create(ctx, payledger.UserCreateParams{ID: "root", Fingerprint: fingerprint,
 		Role: payledger.UserRoleAdmin}))
-	t.Setenv("PAYLEDGER_KEY", key)
 	config := payledger.Config{Nodes: []string{ledger.URL}}
+	t.Setenv("PAYLEDGER_KEY", "")
+	fails(t, second(payledger.New(config)), payledger.ErrInvalid, "PAYLEDGER_KEY is empty")
+	t.Setenv("PAYLEDGER_KEY", key)
 	fails(t, second(payledger.NewWithKey("", config)), payledger.ErrInvalid, "empty")
 	admin := must(payledger.New(config))
 	must(admin.Currency.Define(ctx, "JPY", 0))

@@ -188,7 +188,8 @@ const (
 	CodeShuttingDown ErrorCode = "shutting_down"
 	// CodeReadTimeout: the node did not catch up in time to serve the read; retry it
 	CodeReadTimeout ErrorCode = "read_timeout"
-	// CodeUnknown: the outcome is unknown: call payment.get, or send the request again with the same id
+	// CodeUnknown: the outcome is unknown: resend a payment with the same id; before you resend an update,
+	// read the state
 	CodeUnknown ErrorCode = "unknown"
 	// CodeInternal: internal error
 	CodeInternal ErrorCode = "internal"

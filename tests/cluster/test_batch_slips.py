@@ -64,8 +64,10 @@ async def an_empty_deadline_rejects_the_file(run):
                      f"ann,shop,2.00,EUR{end}")
             done = node.tool(*command, lines=lines, status=USAGE)
             assert "line 3: valid_until is empty" in done.stderr, done
-        node.tool(*command, "--set", "valid_until=", lines=(head, "ann,shop,1.00,EUR"),
-                  status=USAGE)
+        for field in ("valid_until", "effective_at", "reference"):
+            done = node.tool(*command, "--set", f"{field}=", lines=(head, "ann,shop,1.00,EUR"),
+                             status=USAGE)
+            assert "the value is empty" in done.stderr, done
         assert await posted(node, "shop") == 0
         node.tool(*command, "--ignore", "valid_until", lines=lines)
         assert await posted(node, "shop") == 300
@@ -124,13 +126,16 @@ async def a_file_that_contradicts_its_usual_decimal_mark_pays_nothing(run):
         for separator, swap in ((";", {}), (",", str.maketrans(",.", ".,"))):
             unclear = dinars("1,500".translate(swap))
             for row in (dinars("1,250.750"), dinars("12.5"), dinars("KWD 0.500"),
-                        dinars("1,250,750 KWD"), dinars("1,0", "-3.25"),
+                        dinars("1,250,750 KWD"), dinars("1,0", "-3.25"), dinars("1,0", "(3.25)"),
                         ("ann", "shop", "EUR", "2.50", "")):
                 row = [cell.translate(swap) for cell in row]
                 for rows, first, second in (([row, unclear], 3, 2), ([unclear, row], 2, 3)):
                     said = pay(separator, rows, status=USAGE)
                     assert f"amount of line {first} could" in said, said
                     assert f"because line {second} is" in said and "--decimal-mark" in said, said
+        titled = "Total;2,750.750", "debit;credit;amount;currency", "kuwait;payee;1,500;KWD"
+        said = node.tool("batch", "-", "--name", "titled", lines=titled, status=USAGE).stderr
+        assert "amount of line 3 could" in said and "because line 1 is" in said, said
         assert await posted(node, "payee") == 0
 
         pay(";", [dinars("1,250.750"), dinars("1,500")], "--decimal-mark", ".", "--major-units")

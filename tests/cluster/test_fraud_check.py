@@ -28,6 +28,7 @@ NOT_UNDERSTOOD = [
     (b"mule:1,account\nmule:2,card\n", 1), (b"Account,,\nmule:2,mule:1,\n", 2),
     (b"Name;Account;Sum\nM\xfcller;mule:1;1,50\n", 1), (b"shop,\nmule:2;mule:1\n", 2),
     ("reason\taccount_id\r\nsaid, twice\tmule:*\r\n".encode("utf-16"), 1),
+    (b"mule:\n", 1),
     (PLAIN.encode("utf-16-le"), 1), (b"shop\n\xef\xbb\xbfmule:1\n", 2), (b"PK\x03\x04\xff", 1)]
 
 

@@ -43,8 +43,11 @@ def explained(method: Method) -> Method:
                 text += "".join(f" ({ADVICE[name]})" for name in ADVICE if f"'{name}'" in text)
             elif "unexpected keyword" in text and "metadata" in method.__annotations__:
                 is_side = any(f"'{name}'" in text for name in ("from", "from_", "to"))
-                text += (" (a payment's accounts are debit and credit)" if is_side
-                         else " (put your own data in metadata)")
+                is_known = any(f"'{name}'" in text
+                               for name in ("amount", "amounts", *NOT_NULL["payment.create"]))
+                text += (" (a payment's accounts are debit and credit)" if is_side else
+                         " (this field needs another method, such as reserve or refund_amount)"
+                         if is_known else " (put your own data in metadata)")
             error.args = (text,)
             raise
     return cast(Method, explain)

@@ -69,7 +69,10 @@ class Settings:
         if key is None:
             raise TypeError('key must not be None: pass a key, "" for none, or omit it to use '
                             "PAYLEDGER_KEY")
-        key = os.environ.get("PAYLEDGER_KEY", "") if key is OMITTED else key
+        if key is OMITTED:
+            key = os.environ.get("PAYLEDGER_KEY", "")
+            if "PAYLEDGER_KEY" in os.environ and not key.strip():
+                raise ValueError("PAYLEDGER_KEY is empty: set it to an API key, or unset it")
         for name, value in (("key", key), ("ca", ca)):
             if value is not None and not isinstance(value, str):
                 raise TypeError(f"{name} must be a str, not {type(value).__name__}")

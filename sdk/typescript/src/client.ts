@@ -3,7 +3,7 @@ import { checkAmount } from './checks.js'
 import { LedgerError, Pending, Refused, Unavailable } from './errors.js'
 import { Route } from './flight.js'
 import { Api } from './generated/api.js'
-import { REMOVED, WRAPPERS } from './generated/tables.js'
+import { NOT_NULL, REMOVED, WRAPPERS } from './generated/tables.js'
 import type * as types from './generated/types.js'
 import { encode, isObject } from './json.js'
 import type { Fields } from './json.js'
@@ -174,7 +174,9 @@ export class BaseClient extends Api {
         const isSide = (field === 'from' || field === 'to') && allowed.includes('debit')
         const hint = isSide
           ? ". A payment's accounts are debit and credit"
-          : allowed.includes('metadata') ? '. Put your own data in metadata' : ''
+          : field.startsWith('amount') || NOT_NULL['payment.create']?.includes(field)
+            ? '. This field needs another method, such as reserve or refundAmount'
+            : allowed.includes('metadata') ? '. Put your own data in metadata' : ''
         throw new TypeError(`${name} has no field ${field}; it takes ${allowed.join(', ')}${hint}`)
       }
     }

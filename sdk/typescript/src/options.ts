@@ -73,11 +73,11 @@ export function checkCallOptions(options: CallOptions): void {
   }
 }
 
-function environment(name: string): string {
+function environment(name: string): string | undefined {
   try {
-    return process.env[name] ?? ''
+    return process.env[name]
   } catch {
-    return '' // a browser, or Deno without permission
+    return undefined // a browser, or Deno without permission
   }
 }
 
@@ -126,11 +126,15 @@ export function readSettings(options: ClientOptions, readFile?: ReadFile): Setti
       'omit it to use PAYLEDGER_KEY')
   }
   check(options, CLIENT_OPTIONS)
-  const { nodes = environment('PAYLEDGER_NODES'), timeoutMs = TIMEOUT_MS_DEFAULT } = options
+  const { nodes = environment('PAYLEDGER_NODES') ?? '', timeoutMs = TIMEOUT_MS_DEFAULT } = options
   const list: unknown = typeof nodes === 'string' ? nodes.split(/[\s,]+/).filter(Boolean) : nodes
   if (!Array.isArray(list)) throw new TypeError('nodes must be a string or an array of strings')
   if (list.length === 0) throw new RangeError('no nodes: pass nodes or set PAYLEDGER_NODES')
-  const key = (options.key ?? environment('PAYLEDGER_KEY')).trim()
+  const given = options.key ?? environment('PAYLEDGER_KEY')
+  const key = given?.trim() ?? ''
+  if (key === '' && given !== undefined && options.key === undefined) {
+    throw new RangeError('PAYLEDGER_KEY is empty: set it to an API key, or unset it')
+  }
   if (key !== '' && !/^plk1_[\w-]{43}$/.test(key)) {
     throw new RangeError('the key is malformed: an API key is plk1_ followed by 43 characters')
   }

@@ -24,7 +24,7 @@ public final class ClientBuilder {
   private static final Pattern NODE = Pattern.compile("(https?://[^/?#\\s]+[^?#\\s]*?)(/v1)?/?");
 
   private String nodes = System.getenv().getOrDefault("PAYLEDGER_NODES", "");
-  private String key = System.getenv().getOrDefault("PAYLEDGER_KEY", "").strip();
+  private String key; // null: that of the environment
   private String ca;
   private Duration timeout = Duration.ofSeconds(15);
   private boolean coalesce = true;
@@ -78,6 +78,10 @@ public final class ClientBuilder {
 
   /** Returns a client, which connects on first use. */
   public Client build() {
+    String variable = System.getenv("PAYLEDGER_KEY");
+    check(this.key != null || variable == null || !variable.isBlank(),
+        "PAYLEDGER_KEY is empty: set it to an API key, or unset it");
+    String key = this.key != null ? this.key : variable != null ? variable.strip() : "";
     check(key.matches("|plk1_[\\w-]{43}"),
         "the key is malformed: an API key is plk1_ followed by 43 characters");
     check(!nodes.contains("@") && !nodes.contains("plk1_"),
