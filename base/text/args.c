@@ -60,6 +60,11 @@ static enum status args_take_option(struct args *args, int count, char *const *a
         }
         *at += 1;
         value = argv[*at];
+        /* An empty shell variable would otherwise swallow the next option, such as --dry-run. */
+        if (strncmp(value, "--", 2) == 0) {
+            return fail(error, "%s needs a value: %s. If '%.40s' is the value, write %s=%.40s",
+                        option->name, option->value, value, option->name, value);
+        }
     }
     if (!option->repeatable && args_has(args, option->name)) {
         return fail(error, "%s is given twice", option->name);

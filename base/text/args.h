@@ -38,8 +38,8 @@ struct args {
 enum { ARGS_ERROR_BYTES = 256 };
 
 /*
- * Splits argv[0..count-1]. "--name value", "--name=value"; "--" ends the options. STATUS_INVALID:
- * `error` says which argument is wrong and why.
+ * Splits argv[0..count-1]. "--name value", "--name=value"; "--" ends the options. A value that
+ * starts with "--" needs the "=". STATUS_INVALID: `error` says which argument is wrong and why.
  */
 enum status MUST_CHECK args_parse(struct args *args, int count, char *const *argv,
                                   const struct option *const *tables, uint32_t tables_count,

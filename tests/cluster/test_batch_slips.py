@@ -56,6 +56,17 @@ async def a_null_that_would_move_more_rejects_the_file_even_for_an_old_node(run)
 
 
 @case(60)
+async def a_missing_name_does_not_swallow_the_dry_run(run):
+    async with december(run) as node:
+        lines = "debit,credit,amount,currency", "ann,shop,1.00,EUR"
+        done = node.tool("batch", "-", "--name", "--dry-run", lines=lines, status=USAGE)
+        assert "--name needs a value" in done.stderr, done
+        assert await posted(node, "shop") == 0
+        node.tool("batch", "-", "--name=--dry-run", lines=lines)
+        assert await posted(node, "shop") == 100
+
+
+@case(60)
 async def an_empty_deadline_rejects_the_file(run):
     async with december(run) as node:
         head, command = "debit,credit,amount,currency", ("batch", "-", "--name", "x")

@@ -59,6 +59,22 @@ static void test_two_dashes_end_the_options(void **state)
     assert_false(args_has(&args, "--json"));
 }
 
+static void test_an_option_is_no_value(void **state)
+{
+    (void)state;
+    char dashes[] = "--";
+    char joined[] = "--reference=--json";
+    char negative[] = "-5";
+    check_status(PARSE(reference, json), STATUS_INVALID);
+    assert_non_null(strstr(error, "--reference needs a value"));
+    assert_non_null(strstr(error, joined));
+    check_status(PARSE(reference, dashes, a), STATUS_INVALID);
+    check_ok(PARSE(joined));
+    assert_string_equal(args_value(&args, "--reference", 0), "--json");
+    check_ok(PARSE(reference, negative));
+    assert_string_equal(args_value(&args, "--reference", 0), "-5");
+}
+
 static void test_errors_name_the_argument(void **state)
 {
     (void)state;
@@ -100,6 +116,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_words_and_options_mix),
         cmocka_unit_test(test_two_dashes_end_the_options),
+        cmocka_unit_test(test_an_option_is_no_value),
         cmocka_unit_test(test_errors_name_the_argument),
         cmocka_unit_test(test_numbers),
     };
