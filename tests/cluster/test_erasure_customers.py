@@ -261,6 +261,28 @@ async def an_attempt_from_another_account_is_named_until_it_is_erased(run):
 
 
 @case(60)
+async def attempts_with_the_reference_of_a_capture_or_refund_are_found(run):
+    async with december(run) as node:
+        ann = Customer(node, "ann")
+        hold = await ann.pay("own", payment("ann", "shop", 9, hold_seconds=600), "held")
+        await ann.pay("own", {"id": new_id(), "refund": new_id(), "reference": "back"},
+                      "payment_not_found")
+        capture = await ann.pay("own", follow("capture", hold, reference="Sale 7"), "posted")
+        await ann.pay("own", follow("refund", capture, amount="1", reference="back"), "posted")
+        await ann.pay("own", payment("ann", "shop", 9, reference="Sale 7"), "reference_conflict")
+        await ann.pay("own", payment("shop", "ann", 1, reference="back"), "reference_conflict")
+        await ann.pay("bank", payment("bank", "shop", 9, reference="Sale 7"), "reference_conflict")
+        # The reference of the order's refusal leads nowhere, because another order has it.
+        await ann.pay("next", payment("ann", "shop", 1, reference="8"), "posted")
+        await ann.pay("next", payment("ann", "shop", 1, reference="8"), "reference_conflict")
+        await ann.pay("own", follow("refund", capture, reference="8"), "reference_conflict")
+        events = await marked(node)
+        first, legless, *own = seqs_of(events, "ann", order="own")
+        assert dry_run(node, "--payment", hold["id"], "--related") == (
+            [first, *own], [legless, *seqs_of(events, "ann", order="bank")])
+
+
+@case(60)
 async def a_capture_that_came_back_as_a_plain_payment_is_named(run):
     async with december(run) as node:
         ann = Customer(node, "ann")

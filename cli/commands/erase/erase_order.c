@@ -5,6 +5,7 @@
  */
 #include "cli/commands/erase/erase_order.h"
 
+#include "base/crypto/crypto.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/list.h"
 #include "ledger/model/extras.h"
@@ -21,7 +22,9 @@ enum hint { HINT_NONE, HINT_REFERENCE, HINT_ORIGINAL_REFERENCE, HINT_GUESS };
 struct link {
     int64_t seq;
     struct uuid id, original;
-    enum hint hint;
+    struct digest reference, original_reference; /* all zero if it has none */
+    bool has_legs;
+    bool is_lost_hold; /* the order may have begun with a detached capture of this hold */
 };
 
 /* ---- events --------------------------------------------------------------------------------- */
@@ -49,11 +52,30 @@ static struct text key_of(struct text reference, char room[REFERENCE_BYTES_MAX])
                : TEXT("");
 }
 
-static bool is_reference(const struct order *order, struct text reference)
+/* A link keeps only a digest, because there is one link for each refusal of the ledger. */
+static struct digest reference_digest(struct text reference)
 {
     char room[REFERENCE_BYTES_MAX];
-    return order->reference[0] != '\0' &&
-           text_equal(key_of(reference, room), text_of(order->reference));
+    const struct text key = key_of(reference, room);
+    return key.size > 0 ? digest_of(key.data, key.size) : (struct digest){{0}};
+}
+
+static bool is_reference(const struct order *order, const struct digest *reference)
+{
+    const struct digest *known = (const void *)order->references.data;
+    for (size_t i = 0; i < order->references.size / sizeof(*known); i++) {
+        if (digest_equal(&known[i], reference)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void reference_add(struct order *order, struct digest reference)
+{
+    if (!digest_equal(&reference, &(struct digest){{0}}) && !is_reference(order, &reference)) {
+        write_bytes(&order->references, &reference, sizeof(reference));
+    }
 }
 
 /* Passes the events after `cursor`, or else after `from`, to `take`, which must send no request.
@@ -240,7 +262,12 @@ static enum client_exit record_read(struct order *order, struct erase_record *re
     const bool is_back = is_recovered(event) && record->seq == order->first_seq + 1 &&
                          text_equal(member_text(event, "kind"), TEXT("capture"));
     const int64_t time_ns = time_of(event, "time");
+    const struct digest reference = reference_digest(member_text(event, "reference"));
+    const bool is_refusal = has_type(event, "payment.refused");
     const enum client_exit checked = accounts_check(order, event, record);
+    if (!record->is_uncertain && !is_refusal) { /* a refusal may have another order's reference */
+        reference_add(order, reference);
+    }
     if (!record->is_uncertain && (expires || is_back)) {
         if (order->detach_seq == 0 || record->seq < order->detach_seq) {
             order->detach_seq = record->seq;
@@ -265,27 +292,28 @@ static enum client_exit records_follow(struct order *order)
 
 /* ---- records that no id leads to ------------------------------------------------------------ */
 
-static enum hint hint_of(const struct order *order, const struct value *event)
+static enum hint hint_of(const struct order *order, const struct link *link)
 {
-    if (is_reference(order, member_text(event, "original_reference"))) {
+    if (is_reference(order, &link->original_reference)) {
         return HINT_ORIGINAL_REFERENCE;
     }
-    if (is_reference(order, member_text(event, "reference"))) {
-        const bool has_legs = member_text(value_first(member(event, "legs")), "debit").size > 0;
-        return has_legs ? HINT_REFERENCE : HINT_GUESS;
+    if (is_reference(order, &link->reference)) {
+        return link->has_legs ? HINT_REFERENCE : HINT_GUESS;
     }
-    /* The order may have begun with a detached capture of this hold. */
-    const struct text payer = member_text(value_first(member(event, "legs")), "debit");
-    return order->lost_ns != 0 && has_type(event, "payment.expired") &&
-                   member_integer(event, "seq") < order->first_seq &&
-                   time_of(event, "time") >= order->lost_ns && is_party(order, payer)
-               ? HINT_GUESS
-               : HINT_NONE;
+    return link->is_lost_hold ? HINT_GUESS : HINT_NONE;
 }
 
 static void link_take(struct order *order, const struct value *event)
 {
-    struct link link = {.seq = member_integer(event, "seq"), .hint = hint_of(order, event)};
+    const struct text payer = member_text(value_first(member(event, "legs")), "debit");
+    struct link link = {.seq = member_integer(event, "seq"),
+                        .reference = reference_digest(member_text(event, "reference")),
+                        .original_reference =
+                            reference_digest(member_text(event, "original_reference")),
+                        .has_legs = payer.size > 0};
+    link.is_lost_hold = order->lost_ns != 0 && has_type(event, "payment.expired") &&
+                        link.seq < order->first_seq && time_of(event, "time") >= order->lost_ns &&
+                        is_party(order, payer);
     if (uuid_parse(member_text(event, "id"), &link.id)) {
         if (!uuid_parse(member_text(event, "original"), &link.original)) {
             link.original = link.id;
@@ -309,11 +337,14 @@ static enum client_exit hints_follow(struct order *order, enum hint hint)
     const struct link *links = (const void *)order->links.data;
     enum client_exit end = CLIENT_DONE;
     for (size_t i = 0; i < order->links.size / sizeof(*links) && end == CLIENT_DONE; i++) {
-        if (links[i].hint == hint && hint == HINT_ORIGINAL_REFERENCE) {
+        if (hint_of(order, &links[i]) != hint) {
+            continue;
+        }
+        if (hint == HINT_ORIGINAL_REFERENCE) {
             char id[UUID_TEXT_BYTES];
             uuid_format(&links[i].original, id);
             end = payment_add(order, "id", id, false);
-        } else if (links[i].hint == hint) {
+        } else {
             record_add(order, links[i].seq, hint == HINT_GUESS);
         }
     }
@@ -362,6 +393,7 @@ enum client_exit order_open(struct order *order, struct console *console,
     *order = (struct order){.console = console};
     buffer_init(&order->records, ERASE_TABLE_BYTES_MAX);
     buffer_init(&order->links, ERASE_TABLE_BYTES_MAX);
+    buffer_init(&order->references, ERASE_TABLE_BYTES_MAX);
     enum client_exit end = CLIENT_DONE;
     for (uint32_t i = 0; i < ORIGINALS_MAX && payment != NULL; i++) {
         char room[REFERENCE_BYTES_MAX];
@@ -377,6 +409,7 @@ enum client_exit order_open(struct order *order, struct console *console,
         }
         payment = end == CLIENT_DONE ? reply.result : NULL;
     }
+    reference_add(order, reference_digest(text_of(order->reference)));
     for (uint32_t i = 0; i < order->accounts_count && end == CLIENT_DONE; i++) {
         end = account_read(console, &order->accounts[i]);
     }
@@ -387,6 +420,7 @@ void order_close(struct order *order)
 {
     buffer_deinit(&order->records);
     buffer_deinit(&order->links);
+    buffer_deinit(&order->references);
 }
 
 /* The first way to a record decides whether it is uncertain, so the guesses come last. */
@@ -402,13 +436,16 @@ enum client_exit order_find(struct order *order)
     if (end == CLIENT_DONE && order->reference[0] != '\0') {
         end = payment_add(order, "reference", order->reference, false);
     }
-    end = end == CLIENT_DONE ? hints_follow(order, HINT_ORIGINAL_REFERENCE) : end;
-    end = end == CLIENT_DONE ? hints_follow(order, HINT_REFERENCE) : end;
+    for (size_t tried = 0; end == CLIENT_DONE && tried < order->references.size;) {
+        tried = order->references.size; /* the records that they lead to can add more */
+        end = hints_follow(order, HINT_ORIGINAL_REFERENCE);
+        end = end == CLIENT_DONE ? hints_follow(order, HINT_REFERENCE) : end;
+    }
     end = end == CLIENT_DONE ? hints_follow(order, HINT_GUESS) : end;
     if (end == CLIENT_DONE && known == 0 && order->detach_seq != 0) {
         end = detached_find(order);
     }
-    return order->records.failed || order->links.failed
+    return order->records.failed || order->links.failed || order->references.failed
                ? console_fail(order->console, "out of memory while searching the order")
                : end;
 }

@@ -1,6 +1,6 @@
 /*
  * Finds the records of one order: the hold or payment that began it, the payments that follow that
- * one, and other attempts with its id or reference. It reads no account's history, unless a
+ * one, and other attempts with their ids or references. It reads no account's history, unless a
  * recovery may have detached a capture from its hold.
  *
  * An erasure cannot be undone, and another customer can try the same reference or take the id of an
@@ -33,6 +33,7 @@ struct order {
     struct buffer links; /* of the events that are indexed by type */
     char cursor[ERASE_CURSOR_BYTES]; /* after the last of those events */
     size_t read_count;               /* of the records; the later ones have only their seq */
+    struct buffer references;        /* struct digest, of its payments that are certain */
 };
 
 /* Takes a result of payment.get, which is invalid afterwards. Prints any error. Call order_close in
