@@ -47,10 +47,10 @@ ASAN = preset("asan", EVERYTHING, 110)
 LAST_RELEASE = releases("last-release", ("c0f4f108",))
 
 # Not for CI.
-# They only write data that is too large for an archive, or send a batch file.
-OLDER_RELEASES = releases("older-releases", ("beb403e3", "75058d70"))
+# It only writes data that is too large for an archive.
+OLDER_RELEASE = releases("older-release", ("75058d70",))
 NEXT = preset("next", "payledgerd", 25)
-OTHER_VERSIONS = (LAST_RELEASE, OLDER_RELEASES, NEXT)
+OTHER_VERSIONS = (LAST_RELEASE, OLDER_RELEASE, NEXT)
 MUTANTS = preset("mutants", EVERYTHING, 70)
 TSAN = preset("tsan", "unit-tests", 80)
 FUZZ = preset("fuzz", "fuzz-tests", 120)
