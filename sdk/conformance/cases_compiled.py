@@ -111,6 +111,14 @@ async def the_tests_of_the_language_pass(t):
 
 
 @case(lambda target: target.language == "java")
+async def an_empty_key_variable_is_an_error_unless_a_key_is_given(t):
+    command = t.target.command or await t.world.command("java")
+    output = await run(*command[:-1], "checks.KeyChecks",
+                       env={**t.world.environment(), "PAYLEDGER_KEY": ""})
+    assert output.startswith("PAYLEDGER_KEY is empty"), output
+
+
+@case(lambda target: target.language == "java")
 async def a_lack_of_heap_ends_no_client(t):
     command = t.target.command or await t.world.command("java")
     await run(*command[:-1], "payledger.HeapChecks", seconds=240, env=t.world.environment())

@@ -79,6 +79,30 @@ for (const attempt of [
          + "items[0].amount must not be undefined\n" * 2 + "key must not be undefined\n")
 
 
+@case(lambda target: once_a_language(target) and not target.python, quick=True)
+async def an_inherited_field_is_never_dropped(t):
+    assert await t.script("""
+import { Client, newId } from 'payledger'
+const client = new Client()
+class Sale {
+  id = newId(); debit = process.env.BANK; credit = process.env.SHOP; amount = 5n
+  get label() { return 'no field of the protocol' }
+  refund() {}
+}
+const sale = new Sale()
+class Refund { id = newId(); refund = sale.id; get amount() { return 1n } }
+const hold = Object.assign(Object.create({ hold_seconds: 60 }), new Sale())
+for (const attempt of [
+  () => client.pay(sale),
+  () => client.payment.create(new Refund()),
+  () => client.payment.batch({ mode: 'atomic', items: [new Refund()] }),
+  () => client.payment.create(hold),
+  () => client.pay({ ...new Sale(), metadata: new Refund() }),
+]) console.log(await attempt().then(() => 'sent', (error) => error.message.split(',')[0]))
+""") == ("sent\namount is inherited\nitems[0].amount is inherited\nhold_seconds is inherited\n"
+         "sent\n")
+
+
 @case(lambda target: target.language != "go")  # Go has no such option
 async def a_null_key_selects_no_other(t):
     failed((await t.open(key=None))[1], "ValueError" if t.target.compiled else "TypeError",

@@ -8,6 +8,7 @@ from typing import Iterable, Iterator
 from .schema import (ADVICE, CONTINUED, METHODS, NOTICE, READS, REMOVED, TOP, UPDATES, VERSION,
                      WRAPPERS, Schema, amount_names, fill, groups, is_named, lower_camel, members,
                      named_schemas, not_null, parameters, pascal, resolve, row)
+from .typed import is_given
 
 # The client's function for each method that needs more than `call`.
 THROUGH = {"payment.batch": "tallied", **dict.fromkeys(CONTINUED, "finish")}
@@ -116,7 +117,11 @@ export abstract class Api {
 
 def tables(python: bool) -> Iterator[str]:
     yield f'\nVERSION = "{VERSION}"\n' if python else f"\nexport const VERSION = '{VERSION}'\n"
-    for name, values in (("AMOUNT_NAMES", amount_names()), ("READS", READS), ("UPDATES", UPDATES)):
+    sets = {"AMOUNT_NAMES": amount_names(), "READS": READS, "UPDATES": UPDATES}
+    if not python:
+        given = [*map(parameters, METHODS), *filter(is_given, named_schemas().values())]
+        sets["PARAMETER_NAMES"] = sorted({name for one in given for name in one["properties"]})
+    for name, values in sets.items():
         yield (f"{name} = frozenset([\n" if python else f"export const {name} = new Set([\n")
         yield fill(", ".join(map(repr, values)), "    " if python else "  ", "") + "])\n"
     removed = {name + "_" * (python and keyword.iskeyword(name)):

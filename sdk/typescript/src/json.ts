@@ -1,5 +1,5 @@
 // Converts between the application's values and the protocol's JSON.
-import { AMOUNT_NAMES } from './generated/tables.js'
+import { AMOUNT_NAMES, PARAMETER_NAMES } from './generated/tables.js'
 
 export type Fields = Record<string, unknown>
 
@@ -13,6 +13,18 @@ export function isObject(value: unknown): value is Fields {
 /** `JSON.stringify` for results and errors: it writes bigints as strings. */
 export function stringify(value: unknown, space?: number | string): string {
   return JSON.stringify(value, (_, one: unknown) => typeof one === 'bigint' ? `${one}` : one, space)
+}
+
+/** Only own fields are sent, and a refund whose `amount` is a class's getter would refund all. */
+function rejectInherited(value: Fields, path: string): void {
+  if (Object.getPrototypeOf(value) === Object.prototype) return
+  const own = Object.keys(value)
+  for (const key of PARAMETER_NAMES) {
+    if (key in value && !own.includes(key) && typeof value[key] !== 'function') {
+      throw new TypeError(`${path ? `${path}.` : ''}${key} is inherited, such as a getter of a ` +
+        'class: pass a plain object with the fields to send')
+    }
+  }
 }
 
 /** Copies a value into its wire form. `name` is its member name, or null inside metadata. */
@@ -40,6 +52,7 @@ function toWire(value: unknown, name: string | null, path: string, depth: number
   }
   const kind = Object.prototype.toString.call(value).slice(8, -1)
   if (kind !== 'Object') throw new TypeError(`${path} is a ${kind}, which JSON cannot represent`)
+  if (name !== null) rejectInherited(value as Fields, path)
   const copy: Fields = {}
   for (const key of Object.keys(value)) {
     const inner = name === null || key === 'metadata' ? null : key

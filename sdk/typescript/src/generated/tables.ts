@@ -18,6 +18,20 @@ export const UPDATES = new Set([
   'access.set', 'account.update', 'cluster.add', 'cluster.lead', 'cluster.remove', 'mandate.update',
   'period.set', 'rule.update', 'user.update'
 ])
+export const PARAMETER_NAMES = new Set([
+  'account', 'accounts', 'advance_to', 'all_captures', 'amount', 'amounts', 'approvers', 'at',
+  'before', 'capture', 'closed', 'closed_before', 'code', 'conditions', 'counts_all_tiers',
+  'counts_forced', 'credit', 'currency', 'cursor', 'date_expiries', 'debit', 'effective_at',
+  'effective_before', 'effective_from', 'entries', 'exempt_forced', 'expires_at', 'expires_to',
+  'final', 'fingerprint', 'force', 'from', 'frozen', 'future_seconds', 'hold_seconds', 'holder',
+  'id', 'if_seq', 'items', 'keep', 'legs', 'limit', 'lower', 'main', 'max', 'may', 'metadata',
+  'min', 'min_seq', 'mode', 'need', 'node', 'nodes', 'normal', 'number', 'order', 'original',
+  'overdraft', 'party', 'pays', 'per', 'prefix', 'raise', 'rate', 'record', 'record_time',
+  'reference', 'reference_prefix', 'refund', 'release', 'restores', 'restores_unapproved',
+  'results', 'role', 'scale', 'set', 'stale', 'state', 'status', 'tier', 'to', 'total', 'types',
+  'until', 'up_to', 'use_expiring', 'user', 'valid_until', 'wait', 'window_seconds',
+  'with_expiring', 'with_metadata', 'within_seconds', 'without_accounts', 'zone'
+])
 export const NOT_NULL: Record<string, string[] | undefined> = {
   'payment.create': ['valid_until', 'hold_seconds', 'up_to', 'conditions', 'use_expiring'],
   'account.update': ['state', 'overdraft', 'tier', 'expires_at'],
