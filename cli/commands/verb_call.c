@@ -2,6 +2,7 @@
 #include "base/check.h"
 #include "base/text/amount.h"
 #include "cli/commands/verbs.h"
+#include "cli/rpc/call_repeat.h"
 #include "ledger/model/extras.h"
 
 #include <errno.h>
@@ -73,6 +74,7 @@ struct requests {
     struct message_reader *reader;
     uint64_t line;
     uint64_t done, refused;
+    bool has_unguarded;    /* an update without if_seq is done, so the file must not be repeated */
     struct text recovered; /* the line's payment id if `payledgerd missing` has marked it */
 };
 
@@ -134,9 +136,12 @@ static enum client_exit line_send(struct console *console, struct requests *requ
             console, "line %llu is not a request: expected {\"method\":...,\"params\":{...}}",
             (unsigned long long)requests->line);
     }
+    const struct text params = {(const char *)console->params.data, console->params.size};
+    const bool is_unguarded = call_is_unguarded(method, params);
     struct reply reply;
     enum client_exit end = console_call(console, method, &reply);
     if (end == CLIENT_DONE) {
+        requests->has_unguarded = requests->has_unguarded || is_unguarded;
         (void)console_json(console, &reply);
         end = items_end(console, reply.result);
     }
@@ -179,9 +184,17 @@ static enum client_exit lines_send(struct console *console, struct requests *req
     if (end == CLIENT_DONE && ferror(in) != 0) {
         end = console_fail(console, "%s: %s", path, strerror(errno));
     }
-    (void)fprintf(console->errors, "%llu done, %llu refused%s\n",
-                  (unsigned long long)requests->done, (unsigned long long)requests->refused,
-                  end == CLIENT_DONE ? "" : "; the rest was not sent: send the file again");
+    (void)fprintf(console->errors, "%llu done, %llu refused%s", (unsigned long long)requests->done,
+                  (unsigned long long)requests->refused,
+                  end == CLIENT_DONE ? "\n" : "; the rest was not sent: ");
+    if (end != CLIENT_DONE && requests->has_unguarded) {
+        (void)fprintf(console->errors,
+                      "send the file from line %llu on, because a repeat of its earlier updates "
+                      "could undo a later change\n",
+                      (unsigned long long)requests->line);
+    } else if (end != CLIENT_DONE) {
+        (void)fprintf(console->errors, "send the file again\n");
+    }
     return end == CLIENT_DONE && requests->refused > 0 ? CLIENT_REFUSED : end;
 }
 

@@ -85,7 +85,7 @@ void verbs_man(FILE *out)
     man_item(out, "0", NULL, "done");
     man_item(out, "1", NULL, "refused");
     man_item(out, "2", NULL, "usage error");
-    man_item(out, "3", NULL, "unknown: send it again with the same id to learn the outcome");
+    man_item(out, "3", NULL, "unknown: send it again with the same id; for an update, read first");
     man_item(out, "4", NULL, "unreachable: not executed");
     man_item(out, "5", NULL, "pending: not paid until it is approved");
     (void)fputs(".SH SEE ALSO\n.BR payledgerd (8)\n", out);

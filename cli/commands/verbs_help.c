@@ -212,11 +212,11 @@ static void overview_print(FILE *out)
     (void)fprintf(out, "  payledger %-16s %s\n\n", "help [COMMAND]",
                   "show this list, or the help of a command; --man prints the man page");
     options_print(out, "options of every command:", verb_options());
-    (void)fprintf(out,
-                  "\n"
-                  "exit status: 0 done, 1 refused, 2 usage error, 4 unreachable: not executed,\n"
-                  "             3 unknown: send it again with the same id to learn the outcome,\n"
-                  "             5 pending: not paid until it is approved\n");
+    (void)fprintf(
+        out, "\n"
+             "exit status: 0 done, 1 refused, 2 usage error, 4 unreachable: not executed,\n"
+             "             3 unknown: send it again with the same id; for an update, read first,\n"
+             "             5 pending: not paid until it is approved\n");
 }
 
 bool verb_help(FILE *out, const char *topic)

@@ -217,7 +217,7 @@ enum client_exit console_end(struct console *console, enum call_end end, const s
             (void)fprintf(console->errors,
                           "unknown: the request was sent, but no node reported its outcome. %s\n"
                           "%s\n",
-                          caller_unguarded(console->caller)
+                          caller_updates(console->caller)
                               ? "Read the current state before you repeat this update, because a "
                                 "repeat could undo a later change."
                               : "Send it again with the same id to find out.",

@@ -37,8 +37,8 @@ struct caller {
     bool many;         /* it is an array */
     bool waiting;
     bool answered;
-    bool doubtful;  /* an attempt at this call may have been executed */
-    bool unguarded; /* so it was not repeated, because it is an update without if_seq */
+    bool doubtful; /* an attempt at this call may have been executed */
+    bool updates;  /* that call is an update */
     struct reply reply;
     struct tried tried[CLIENT_NODES_MAX]; /* in this call */
     uint64_t begin_ms;
@@ -395,7 +395,6 @@ static void caller_begin(struct caller *caller)
     caller->failures = 0;
     caller->answered = false;
     caller->doubtful = false;
-    caller->unguarded = false;
     caller->login_code[0] = '\0';
     buffer_clear(&caller->answer);
     memset(caller->tried, 0, sizeof(caller->tried));
@@ -452,8 +451,8 @@ static enum call_end caller_settle(struct caller *caller, bool many, const char 
             return reply->result != NULL ? CALL_DONE : CALL_REFUSED;
         }
         caller->doubtful = caller->doubtful || (attempt == ATTEMPT_UNKNOWN && !call_reads(method));
-        caller->unguarded = caller->doubtful && call_is_unguarded(method, params);
-        if (caller->unguarded) {
+        caller->updates = call_updates(method);
+        if (caller->doubtful && call_is_unguarded(method, params)) {
             break;
         }
         if (!caller->doubtful && tried_all_refused(&caller->options, caller->tried) &&
@@ -502,9 +501,9 @@ bool caller_doubtful(const struct caller *caller)
     return caller->doubtful;
 }
 
-bool caller_unguarded(const struct caller *caller)
+bool caller_updates(const struct caller *caller)
 {
-    return caller->unguarded;
+    return caller->updates;
 }
 
 struct text caller_put_off(const struct caller *caller)

@@ -68,8 +68,8 @@ bool caller_keyless(const struct caller *caller);
  * may then be this very call's. */
 bool caller_doubtful(const struct caller *caller);
 
-/* Of CALL_UNKNOWN: the request was not repeated, because it is an update without `if_seq`. */
-bool caller_unguarded(const struct caller *caller);
+/* Of CALL_UNKNOWN: the request is an update. A new run of its command reads a new `if_seq`. */
+bool caller_updates(const struct caller *caller);
 
 /* Of CALL_UNREACHABLE: the code with which a node last put it off; empty where none answered. */
 struct text caller_put_off(const struct caller *caller);

@@ -20,9 +20,14 @@ bool call_reads(const char *method)
            strcmp(method, "cluster.clock") == 0 || strcmp(method, "cluster.clients") == 0;
 }
 
+bool call_updates(const char *method)
+{
+    return method_ends(method, "update") || method_ends(method, "set");
+}
+
 bool call_is_unguarded(const char *method, struct text params)
 {
-    if (!method_ends(method, "update") && !method_ends(method, "set")) {
+    if (!call_updates(method)) {
         return false;
     }
     struct message_reader *reader = NULL;

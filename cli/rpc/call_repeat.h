@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 
 bool call_reads(const char *method);
+bool call_updates(const char *method);
 
 /* True for an update whose params, a JSON object as text, have no `if_seq`. */
 bool call_is_unguarded(const char *method, struct text params);

@@ -129,8 +129,8 @@ func (s AccountService) Sum(ctx context.Context, params AccountSumParams) (*Acco
 	}
 }
 
-// Update calls account.update. Changes an account's state, overdraft, metadata, tier or expiry; safe
-// to retry.
+// Update calls account.update. Changes an account's state, overdraft, metadata, tier or expiry; retry
+// only with if_seq.
 func (s AccountService) Update(ctx context.Context, params AccountUpdateParams) (*AccountUpdateResult, error) {
 	return invoke[AccountUpdateResult](ctx, s.client, "account.update", params)
 }
@@ -248,7 +248,8 @@ func (s MandateService) List(ctx context.Context, params MandateListParams) *Lis
 	})
 }
 
-// Update calls mandate.update. Changes a mandate's limit or end, keeping its count; safe to retry.
+// Update calls mandate.update. Changes a mandate's limit or end, keeping its count; read before a
+// retry.
 func (s MandateService) Update(ctx context.Context, params MandateUpdateParams) (*MandateUpdateResult, error) {
 	return invoke[MandateUpdateResult](ctx, s.client, "mandate.update", params)
 }
@@ -310,7 +311,7 @@ func (s PeriodService) Get(ctx context.Context, params PeriodGetParams) (*Period
 	return invoke[PeriodGetResult](ctx, s.client, "period.get", params)
 }
 
-// Set calls period.set. Closes or reopens a period, or limits dates; safe to retry.
+// Set calls period.set. Closes or reopens a period, or limits dates; retry only with if_seq.
 func (s PeriodService) Set(ctx context.Context, params PeriodSetParams) (*PeriodSetResult, error) {
 	return invoke[PeriodSetResult](ctx, s.client, "period.set", params)
 }
@@ -343,7 +344,7 @@ func (s RuleService) List(ctx context.Context, params RuleListParams) *List[Rule
 	})
 }
 
-// Update calls rule.update. Changes a rule's limit, keeping its counts; safe to retry.
+// Update calls rule.update. Changes a rule's limit, keeping its counts; read before a retry.
 func (s RuleService) Update(ctx context.Context, params RuleUpdateParams) (*RuleUpdateResult, error) {
 	return invoke[RuleUpdateResult](ctx, s.client, "rule.update", params)
 }
@@ -363,7 +364,7 @@ func (s UserService) List(ctx context.Context, params UserListParams) *List[User
 	})
 }
 
-// Update calls user.update. Changes a user's permissions or frozen state; safe to retry.
+// Update calls user.update. Changes a user's permissions or frozen state; retry only with if_seq.
 func (s UserService) Update(ctx context.Context, params UserUpdateParams) (*UserUpdateResult, error) {
 	return invoke[UserUpdateResult](ctx, s.client, "user.update", params)
 }

@@ -1468,7 +1468,7 @@ type ClusterUpgradeResult struct {
 }
 
 // AccountUpdateResult is the result of account.update. Changes an account's state, overdraft,
-// metadata, tier or expiry; safe to retry.
+// metadata, tier or expiry; retry only with if_seq.
 type AccountUpdateResult struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -1564,8 +1564,8 @@ type UserCreateResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// UserUpdateResult is the result of user.update. Changes a user's permissions or frozen state; safe to
-// retry.
+// UserUpdateResult is the result of user.update. Changes a user's permissions or frozen state; retry
+// only with if_seq.
 type UserUpdateResult struct {
 	// ID: id of the user
 	ID string `json:"id"`
@@ -1655,8 +1655,8 @@ type KeyEndResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// AccessSetResult is the result of access.set. Makes authentication required or optional; safe to
-// retry.
+// AccessSetResult is the result of access.set. Makes authentication required or optional; read before
+// a retry.
 type AccessSetResult struct {
 	// Closed: true: every request requires an API key
 	Closed bool `json:"closed"`
@@ -1887,8 +1887,8 @@ type MetadataEraseResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// PeriodSetResult is the result of period.set. Closes or reopens a period, or limits dates; safe to
-// retry.
+// PeriodSetResult is the result of period.set. Closes or reopens a period, or limits dates; retry only
+// with if_seq.
 type PeriodSetResult struct {
 	// ClosedBefore: payments with an earlier effective time are refused; null: no period is closed
 	ClosedBefore *time.Time `json:"closed_before"`
@@ -1916,7 +1916,7 @@ type PeriodSetResult struct {
 }
 
 // MandateUpdateResult is the result of mandate.update. Changes a mandate's limit or end, keeping its
-// count; safe to retry.
+// count; read before a retry.
 type MandateUpdateResult struct {
 	// ID: id of the mandate
 	ID string `json:"id"`
@@ -1960,8 +1960,8 @@ type MandateUpdateResult struct {
 	Replayed bool `json:"replayed"`
 }
 
-// RuleUpdateResult is the result of rule.update. Changes a rule's limit, keeping its counts; safe to
-// retry.
+// RuleUpdateResult is the result of rule.update. Changes a rule's limit, keeping its counts; read
+// before a retry.
 type RuleUpdateResult struct {
 	// ID: id of the rule
 	ID string `json:"id"`
@@ -2721,7 +2721,7 @@ type ClusterUpgradeParams struct {
 }
 
 // AccountUpdateParams has the parameters of account.update. Changes an account's state, overdraft,
-// metadata, tier or expiry; safe to retry.
+// metadata, tier or expiry; retry only with if_seq.
 type AccountUpdateParams struct {
 	// ID: id of the account
 	ID string `json:"id"`
@@ -2784,7 +2784,7 @@ func (p UserCreateParams) wire() any {
 }
 
 // UserUpdateParams has the parameters of user.update. Changes a user's permissions or frozen state;
-// safe to retry.
+// retry only with if_seq.
 type UserUpdateParams struct {
 	// ID: id of the user
 	ID string `json:"id"`
@@ -2973,8 +2973,8 @@ func (p MetadataEraseParams) wire() any {
 	}{plain(p), unlessZero(p.RecordTime)}
 }
 
-// PeriodSetParams has the parameters of period.set. Closes or reopens a period, or limits dates; safe
-// to retry.
+// PeriodSetParams has the parameters of period.set. Closes or reopens a period, or limits dates; retry
+// only with if_seq.
 type PeriodSetParams struct {
 	// ClosedBefore: refuse payments with an earlier effective time
 	ClosedBefore time.Time `json:"closed_before,omitempty"`
@@ -3004,7 +3004,7 @@ func (p PeriodSetParams) wire() any {
 }
 
 // MandateUpdateParams has the parameters of mandate.update. Changes a mandate's limit or end, keeping
-// its count; safe to retry.
+// its count; read before a retry.
 type MandateUpdateParams struct {
 	// ID: id of the mandate
 	ID string `json:"id"`
@@ -3029,8 +3029,8 @@ func (p MandateUpdateParams) wire() any {
 	}{plain(p), unlessZero(p.Until)}
 }
 
-// RuleUpdateParams has the parameters of rule.update. Changes a rule's limit, keeping its counts; safe
-// to retry.
+// RuleUpdateParams has the parameters of rule.update. Changes a rule's limit, keeping its counts; read
+// before a retry.
 type RuleUpdateParams struct {
 	// ID: id of the rule
 	ID string `json:"id"`

@@ -261,7 +261,18 @@ async def the_command_line_applies_no_update_twice(run):
         done, updates = await with_lost_response(cluster, freeze, *words)
         assert all(one["replayed"] for one in await freeze()), f"{words} undid a freeze"
         assert (done.returncode, updates) == (UNKNOWN, sent), done
-        assert ("Read the current state" in done.stderr) == (words[0] == "user"), done
+        assert ("Read the current state" in done.stderr) == (words[0] != "call"), done
     done, updates = await with_lost_response(cluster, lambda: asyncio.sleep(0), "account",
                                              "unfreeze", ann)
     assert (done.returncode, updates) == (DONE, 2), done
+
+
+@case()
+async def a_file_of_requests_is_not_to_be_repeated_after_an_update(run):
+    cluster, _, _, ann = await ledger(run)
+    for method, fields, advice in (("account.get", {}, "send the file again"),
+                                   ("account.update", {"state": "open"}, "from line 2 on")):
+        request = json.dumps({"method": method, "params": {"id": ann, **fields}})
+        done = cluster.tool("call", "--file", "-", "--node", cluster.url(1),
+                            stdin=f"{request}\nno request\n", check=False)
+        assert done.returncode == USAGE and advice in done.stderr, done

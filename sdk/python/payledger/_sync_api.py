@@ -20,7 +20,7 @@ class AccessMethods:
         closed: bool,
         timeout: float | None = None,
     ) -> t.AccessSetResult:
-        """Makes authentication required or optional; safe to retry.
+        """Makes authentication required or optional; read before a retry.
 
         Args:
             closed: true: require an API key for every request
@@ -231,7 +231,7 @@ class AccountMethods:
         expires_at: str | datetime = OMITTED,
         timeout: float | None = None,
     ) -> t.AccountUpdateResult:
-        """Changes an account's state, overdraft, metadata, tier or expiry; safe to retry.
+        """Changes an account's state, overdraft, metadata, tier or expiry; retry only with if_seq.
 
         Args:
             id: id of the account
@@ -678,7 +678,7 @@ class MandateMethods:
         if_seq: int | None = None,
         timeout: float | None = None,
     ) -> t.MandateUpdateResult:
-        """Changes a mandate's limit or end, keeping its count; safe to retry.
+        """Changes a mandate's limit or end, keeping its count; read before a retry.
 
         Args:
             id: id of the mandate
@@ -977,7 +977,7 @@ class PeriodMethods:
         date_expiries: bool = OMITTED,
         timeout: float | None = None,
     ) -> t.PeriodSetResult:
-        """Closes or reopens a period, or limits dates; safe to retry.
+        """Closes or reopens a period, or limits dates; retry only with if_seq.
 
         Args:
             closed_before: refuse payments with an earlier effective time
@@ -1121,7 +1121,7 @@ class RuleMethods:
         if_seq: int | None = None,
         timeout: float | None = None,
     ) -> t.RuleUpdateResult:
-        """Changes a rule's limit, keeping its counts; safe to retry.
+        """Changes a rule's limit, keeping its counts; read before a retry.
 
         Args:
             id: id of the rule
@@ -1209,7 +1209,7 @@ class UserMethods:
             "rate"]] = OMITTED,
         timeout: float | None = None,
     ) -> t.UserUpdateResult:
-        """Changes a user's permissions or frozen state; safe to retry.
+        """Changes a user's permissions or frozen state; retry only with if_seq.
 
         Args:
             id: id of the user

@@ -68,7 +68,7 @@ export abstract class Api {
   }
 
   readonly access = {
-    /** Makes authentication required or optional; safe to retry. */
+    /** Makes authentication required or optional; read before a retry. */
     set: (params: t.AccessSetParams, options?: CallOptions):
     Promise<t.AccessSetResult> =>
       this.call('access.set', params, options) as Promise<t.AccessSetResult>,
@@ -95,7 +95,7 @@ export abstract class Api {
     sum: (params: t.AccountSumParams, options?: CallOptions):
     Promise<t.AccountSumResult> =>
       this.finish('account.sum', params, options) as Promise<t.AccountSumResult>,
-    /** Changes an account's state, overdraft, metadata, tier or expiry; safe to retry. */
+    /** Changes an account's state, overdraft, metadata, tier or expiry; retry only with if_seq. */
     update: (params: t.AccountUpdateParams, options?: CallOptions):
     Promise<t.AccountUpdateResult> =>
       this.call('account.update', params, options) as Promise<t.AccountUpdateResult>,
@@ -190,7 +190,7 @@ export abstract class Api {
     list: (params?: t.MandateListParams, options?: CallOptions):
     Listing<t.Mandate, t.MandateListResult> =>
       this.list('mandate.list', 'mandates', params, options),
-    /** Changes a mandate's limit or end, keeping its count; safe to retry. */
+    /** Changes a mandate's limit or end, keeping its count; read before a retry. */
     update: (params: t.MandateUpdateParams, options?: CallOptions):
     Promise<t.MandateUpdateResult> =>
       this.call('mandate.update', params, options) as Promise<t.MandateUpdateResult>,
@@ -239,7 +239,7 @@ export abstract class Api {
     get: (params?: t.PeriodGetParams, options?: CallOptions):
     Promise<t.PeriodGetResult> =>
       this.call('period.get', params, options) as Promise<t.PeriodGetResult>,
-    /** Closes or reopens a period, or limits dates; safe to retry. */
+    /** Closes or reopens a period, or limits dates; retry only with if_seq. */
     set: (params?: t.PeriodSetParams, options?: CallOptions):
     Promise<t.PeriodSetResult> =>
       this.call('period.set', params, options) as Promise<t.PeriodSetResult>,
@@ -265,7 +265,7 @@ export abstract class Api {
     list: (params?: t.RuleListParams, options?: CallOptions):
     Listing<t.Rule, t.RuleListResult> =>
       this.list('rule.list', 'rules', params, options),
-    /** Changes a rule's limit, keeping its counts; safe to retry. */
+    /** Changes a rule's limit, keeping its counts; read before a retry. */
     update: (params: t.RuleUpdateParams, options?: CallOptions):
     Promise<t.RuleUpdateResult> =>
       this.call('rule.update', params, options) as Promise<t.RuleUpdateResult>,
@@ -280,7 +280,7 @@ export abstract class Api {
     list: (params?: t.UserListParams, options?: CallOptions):
     Listing<t.User, t.UserListResult> =>
       this.list('user.list', 'users', params, options),
-    /** Changes a user's permissions or frozen state; safe to retry. */
+    /** Changes a user's permissions or frozen state; retry only with if_seq. */
     update: (params: t.UserUpdateParams, options?: CallOptions):
     Promise<t.UserUpdateResult> =>
       this.call('user.update', params, options) as Promise<t.UserUpdateResult>,

@@ -302,7 +302,7 @@ public abstract class Api {
   public final class AccessMethods {
     private AccessMethods() {}
 
-    /** Makes authentication required or optional; safe to retry. */
+    /** Makes authentication required or optional; read before a retry. */
     public AccessSetResult set(AccessSetParams params) {
       return invoke("access.set", params, AccessSetResult.class, Mode.PLAIN);
     }
@@ -382,7 +382,7 @@ public abstract class Api {
       return invokeAsync("account.sum", params, AccountSumResult.class, Mode.CONTINUED);
     }
 
-    /** Changes an account's state, overdraft, metadata, tier or expiry; safe to retry. */
+    /** Changes an account's state, overdraft, metadata, tier or expiry; retry only with if_seq. */
     public AccountUpdateResult update(AccountUpdateParams params) {
       return invoke("account.update", params, AccountUpdateResult.class, Mode.PLAIN);
     }
@@ -714,7 +714,7 @@ public abstract class Api {
       return invokeAsync("mandate.list", params, MandateListResult.class, Mode.PLAIN);
     }
 
-    /** Changes a mandate's limit or end, keeping its count; safe to retry. */
+    /** Changes a mandate's limit or end, keeping its count; read before a retry. */
     public MandateUpdateResult update(MandateUpdateParams params) {
       return invoke("mandate.update", params, MandateUpdateResult.class, Mode.PLAIN);
     }
@@ -874,7 +874,7 @@ public abstract class Api {
       return invokeAsync("period.get", params, PeriodGetResult.class, Mode.PLAIN);
     }
 
-    /** Closes or reopens a period, or limits dates; safe to retry. */
+    /** Closes or reopens a period, or limits dates; retry only with if_seq. */
     public PeriodSetResult set() {
       return invoke("period.set", null, PeriodSetResult.class, Mode.PLAIN);
     }
@@ -884,7 +884,7 @@ public abstract class Api {
       return invokeAsync("period.set", null, PeriodSetResult.class, Mode.PLAIN);
     }
 
-    /** Closes or reopens a period, or limits dates; safe to retry. */
+    /** Closes or reopens a period, or limits dates; retry only with if_seq. */
     public PeriodSetResult set(PeriodSetParams params) {
       return invoke("period.set", params, PeriodSetResult.class, Mode.PLAIN);
     }
@@ -964,7 +964,7 @@ public abstract class Api {
       return invokeAsync("rule.list", params, RuleListResult.class, Mode.PLAIN);
     }
 
-    /** Changes a rule's limit, keeping its counts; safe to retry. */
+    /** Changes a rule's limit, keeping its counts; read before a retry. */
     public RuleUpdateResult update(RuleUpdateParams params) {
       return invoke("rule.update", params, RuleUpdateResult.class, Mode.PLAIN);
     }
@@ -1014,7 +1014,7 @@ public abstract class Api {
       return invokeAsync("user.list", params, UserListResult.class, Mode.PLAIN);
     }
 
-    /** Changes a user's permissions or frozen state; safe to retry. */
+    /** Changes a user's permissions or frozen state; retry only with if_seq. */
     public UserUpdateResult update(UserUpdateParams params) {
       return invoke("user.update", params, UserUpdateResult.class, Mode.PLAIN);
     }

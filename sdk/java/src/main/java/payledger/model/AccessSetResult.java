@@ -6,8 +6,8 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * The result of access.set. Makes authentication required or optional; safe to retry. An absent
- * member is null, or false for a flag.
+ * The result of access.set. Makes authentication required or optional; read before a retry. An
+ * absent member is null, or false for a flag.
  *
  * @param closed true: every request requires an API key
  * @param admins ids of all administrators

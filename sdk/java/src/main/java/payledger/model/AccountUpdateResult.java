@@ -10,7 +10,7 @@ import payledger.Overdraft;
 
 /**
  * The result of account.update. Changes an account's state, overdraft, metadata, tier or expiry;
- * safe to retry. An absent member is null, or false for a flag.
+ * retry only with if_seq. An absent member is null, or false for a flag.
  *
  * @param id id of the account
  * @param currency its currency

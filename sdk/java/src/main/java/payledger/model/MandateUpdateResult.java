@@ -7,8 +7,8 @@ import java.math.BigInteger;
 import java.time.Instant;
 
 /**
- * The result of mandate.update. Changes a mandate's limit or end, keeping its count; safe to retry.
- * An absent member is null, or false for a flag.
+ * The result of mandate.update. Changes a mandate's limit or end, keeping its count; read before a
+ * retry. An absent member is null, or false for a flag.
  *
  * @param id id of the mandate
  * @param holder the user who can pay with the mandate

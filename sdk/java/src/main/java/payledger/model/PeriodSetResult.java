@@ -6,8 +6,8 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Instant;
 
 /**
- * The result of period.set. Closes or reopens a period, or limits dates; safe to retry. An absent
- * member is null, or false for a flag.
+ * The result of period.set. Closes or reopens a period, or limits dates; retry only with if_seq. An
+ * absent member is null, or false for a flag.
  *
  * @param closedBefore payments with an earlier effective time are refused; null: no period is
  *     closed

@@ -7,8 +7,8 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * The result of rule.update. Changes a rule's limit, keeping its counts; safe to retry. An absent
- * member is null, or false for a flag.
+ * The result of rule.update. Changes a rule's limit, keeping its counts; read before a retry. An
+ * absent member is null, or false for a flag.
  *
  * @param id id of the rule
  * @param debit accounts to pay from

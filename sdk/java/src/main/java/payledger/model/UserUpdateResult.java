@@ -6,8 +6,8 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * The result of user.update. Changes a user's permissions or frozen state; safe to retry. An absent
- * member is null, or false for a flag.
+ * The result of user.update. Changes a user's permissions or frozen state; retry only with if_seq.
+ * An absent member is null, or false for a flag.
  *
  * @param id id of the user
  * @param role the user's role; one of read, pay, operate, admin
