@@ -1,7 +1,8 @@
 /*
- * The leader's half: requests become entries. Every answer of a request, also a replay, a mismatch
- * or a barrier, waits until the entry that was made for it is applied, so that no answer rests on
- * an entry that may still be lost, nor on the word of a leader that no longer is one.
+ * The leader's half: requests become entries. Every answer of a request, also a replay, a mismatch,
+ * a refusal of the whole request or a barrier, waits until the entry that was made for it is
+ * applied, so that no answer rests on an entry that may still be lost, nor on the word of a leader
+ * that no longer is one. Only `overloaded`, and answers that read no state, leave at once.
  */
 #include "ledger/engine/internal.h"
 
@@ -179,7 +180,12 @@ void ledger_submit(struct ledger *ledger, struct ledger_request *request, struct
         return;
     }
     const enum code code = request_judge(ledger, request);
-    if (code != CODE_OK) {
+    if (code == CODE_NOT_SUPPORTED_YET) { /* a successor may have raised the level */
+        request->code = code;
+        request->mode = REQUEST_BARRIER;
+        request->count = request->cost = 0;
+        request->raises_level = false;
+    } else if (code != CODE_OK) {
         answer_whole(ledger, request, code, answered);
         return;
     }
@@ -252,7 +258,12 @@ static enum place waiting_place(struct ledger *ledger, struct pending *pending,
                                 const struct execution *execution, struct ledger_request *request,
                                 struct list *answered)
 {
-    const enum place place = place_request(ledger, pending, execution, request);
+    enum place place = place_request(ledger, pending, execution, request);
+    if (place == PLACE_REFUSED && request->code != CODE_OVERLOADED) {
+        request->mode = REQUEST_BARRIER; /* that keeps its code */
+        place = place_request(ledger, pending, execution, request);
+        assert(place != PLACE_FULL); /* the batch had room for its items */
+    }
     if (ledger->overlay.view.error != STATUS_OK || place == PLACE_FAILED) {
         return PLACE_FAILED;
     }

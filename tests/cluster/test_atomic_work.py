@@ -1,4 +1,6 @@
 """The caps on an atomic batch, also beside release 0.6.3. A resend gets its outcome."""
+import asyncio
+
 import costly
 from client import new_id
 from harness import case
@@ -93,6 +95,29 @@ async def resends_get_their_outcomes_after_an_upgrade_and_a_failover(run):
 @case(120)
 async def both_releases_confirm_each_other_beyond_the_caps(run):
     await upgrade_and_resend(run, PATIENT + "confirm_results = true")
+
+
+@case(90, real_timeouts=True)
+async def a_deposed_leader_does_not_refuse_what_its_successor_posted(run):
+    cluster = await opened(run)
+    costly.call(cluster, "user.create", **user_params("careless", accounts=["careless:*"]))
+    costly.rules_create(cluster, costly.RULES)
+    leader = await cluster.wait_leader()
+    client = await logged_in(run, cluster, "careless", leader)
+    batch = costly.batch(payments(BEYOND_CAP), "atomic")["params"]
+    await check_refusal(cluster, client, batch["items"])
+
+    cluster.pause(leader)
+    successor = await cluster.wait_leader(but=leader)
+    admin = await run.client(cluster, successor)
+    await asyncio.gather(*(admin.settled("rule.end", {"id": f"limit-{number}"})
+                           for number in range(costly.RULES)))
+    await (await logged_in(run, cluster, "careless", successor)).settled("payment.batch", batch)
+    resend = await client.send("payment.batch", batch)
+    cluster.resume(leader)
+    reply = await resend
+    assert "result" in reply or reply["error"]["data"]["retryable"], reply
+    assert (await client.settled("payment.batch", batch))["replayed"] == BEYOND_CAP
 
 
 @case(60)

@@ -272,6 +272,10 @@ static void model_apply(struct model_world *world, const struct model_flight *fl
             trial->known[0] = FATE_APPLIED;
             continue;
         }
+        if (trial->is_capped) {
+            model_refusal_note(world, trial);
+            continue;
+        }
         model_part_run(world, part, &header, &trial->expected[part->from]);
         for (uint32_t k = part->from; k < part->to; k++) {
             trial->known[k] = FATE_APPLIED;
@@ -371,7 +375,7 @@ static void end_epoch(struct model_world *world)
         model_apply_ends(world, flight);
         for (uint32_t p = 0; p < flight->parts_count; p++) {
             const struct model_part *part = &flight->parts[p];
-            if (part->trial->mode == REQUEST_BARRIER) {
+            if (part->trial->mode == REQUEST_BARRIER || part->trial->is_capped) {
                 continue;
             }
             model_part_run(world, part, &header, ignored);

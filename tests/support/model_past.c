@@ -181,6 +181,7 @@ static struct point random_point(struct model_world *world, const struct past_li
     }
     const struct past_line *line = &list->lines[model_below(world, list->count)];
     point.seq = line->seq + model_below(world, 3) - 1;
+    point.seq -= point.seq > world->model.seq ? 1 : 0; /* else it is point_not_reached */
     point.time_ns = line->time_ns + (int64_t)model_below(world, 3) - 1;
     return point;
 }

@@ -33,14 +33,15 @@ bool model_is_refused_whole(const struct model_trial *trial)
 /* One new item always fits, and a batch with a recorded refusal always gets that outcome. */
 void model_refusal_note(struct model_world *world, const struct model_trial *trial)
 {
-    const bool is_capped = trial->call->request.code == CODE_BATCH_TOO_LARGE;
+    const bool is_capped = trial->is_capped;
     uint32_t new_count = 0;
     uint32_t freeing = 0;
     assert_true(trial->mode == REQUEST_ATOMIC && trial->placed == 0 && has_user(trial->commands));
     for (uint32_t i = 0; i < trial->count; i++) {
         const struct model_record *kept = &world->model.records[trial->commands[i].payment->id];
         /* A later request may have recorded it since the refusal. */
-        const bool is_new = kept->payment == NULL || kept->outcome.seq > trial->call->request.seq;
+        const bool is_new =
+            kept->payment == NULL || (!is_capped && kept->outcome.seq > trial->call->request.seq);
         assert_true(is_new || kept->outcome.code == CODE_OK);
         new_count += is_new ? 1 : 0;
         freeing += is_new && frees(&trial->commands[i]) ? 1 : 0;
@@ -59,7 +60,7 @@ static struct model_trial *trial_take(struct model_world *world,
         if (&earlier->call->request == request) {
             return earlier;
         }
-        if (earlier->placed < earlier->count && !earlier->call->answered) {
+        if (earlier->placed < earlier->count && !earlier->call->answered && !earlier->is_capped) {
             assert_true(after_extra_cost && request->cost <= FAIR_SMALL_COST &&
                         !request->raises_level);
             assert_true(request->count == 0 || request->client != earlier->call->request.client);
@@ -91,6 +92,7 @@ void model_parts_note(struct model_world *world, struct model_flight *flight, bo
             *part = (struct model_part){.trial = trial, .from = trial->placed, .to = trial->placed};
             usual_cost += trial->mode == REQUEST_ATOMIC ? item->request->cost : 0;
         }
+        part->trial->is_capped = item->request->code == CODE_BATCH_TOO_LARGE;
         if (item->disposition != ITEM_BARRIER) {
             part->trial->known[part->to] = pending->entry.proposed ? FATE_UNKNOWN : FATE_LOST;
             part->trial->put_off[part->to] =

@@ -20,6 +20,7 @@ struct model_trial {
     enum request_mode mode;
     uint32_t count;
     uint32_t placed; /* commands that are in entries */
+    bool is_capped;  /* an entry stands for its batch_too_large */
 };
 
 enum model_fate { FATE_WAITS = 0, FATE_APPLIED = 1, FATE_UNKNOWN = 2, FATE_LOST = 3 };

@@ -62,8 +62,8 @@ static void early_run(uint32_t level, bool (*is_new)(const struct model_command 
         static struct command real;
         model_real_command(&world.model, &command, &real);
         struct call *call = call_make(REQUEST_SINGLE, &real, 1);
-        driver_submit(&world.leader, call);
-        assert_int_equal(call->request.code, CODE_NOT_SUPPORTED_YET);
+        assert_int_equal(request_judge(world.leader.ledger, &call->request),
+                         CODE_NOT_SUPPORTED_YET);
         call_free(call);
     }
 }

@@ -98,14 +98,14 @@ static void posted_check(uint64_t user, uint32_t count, uint32_t new_count)
     assert_int_equal(driver_seq(&driver) - seq, new_count);
 }
 
-/* Nothing is logged, not even a check, and no budget of other users is spent. */
+/* Nothing is recorded, and no budget of other users is spent. */
 static void refused_check(uint64_t user, uint32_t count)
 {
-    const uint64_t index = driver.index;
+    const uint64_t seq = driver_seq(&driver);
     driver.now_ns += 2 * SECOND_NS;
     driver.ledger->logs_checks = true;
     assert_int_equal(batch_do(user, REQUEST_ATOMIC, count), CODE_BATCH_TOO_LARGE);
-    assert_int_equal(driver.index, index);
+    assert_int_equal(driver_seq(&driver), seq);
     assert_int_equal(driver.ledger->wide_legs, 0);
 }
 
@@ -127,6 +127,22 @@ static void payments_under_many_rules_stop_at_the_cap(void **state)
     posted_check(ADMIN, BEYOND, BEYOND);
     payments_fill(BEYOND, 1);
     posted_check(NOBODY, BEYOND, BEYOND);
+}
+
+/* Its successor may have ended the rules, and posted the batch. */
+static void a_deposed_leader_calls_no_batch_too_large(void **state)
+{
+    (void)state;
+    enum { BEYOND = 600 };
+    payers_open(BEYOND);
+    limits_make(IN_FORCE_MAX, "app:*", NULL);
+    payments_fill(BEYOND, 1);
+    struct call *call = batch_make(APP, REQUEST_ATOMIC, BEYOND);
+    driver_submit(&driver, call);
+    (void)driver_verify(&driver);
+    driver_resign(&driver);
+    assert_int_equal(call->request.code, CODE_LEADERSHIP_LOST);
+    call_free(call);
 }
 
 /* The table in docs/reference/limits.md#atomic-batches, whose sizes are rounded down. */
@@ -503,6 +519,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(payments_under_many_rules_stop_at_the_cap),
+        TEST(a_deposed_leader_calls_no_batch_too_large),
         TEST(the_sizes_of_the_manual_fit),
         TEST(cheap_items_buy_no_allowance),
         TEST(lowerings_under_the_keys_own_mandates_stop_at_the_cap),

@@ -1,7 +1,4 @@
-/*
- * The ledger's level as state. Where a level is needed that lacks payments, "before the first"
- * plays it: a ledger that says 0 has no command but the raise.
- */
+/* The ledger's level as state. */
 #include "ledger/model/level.h"
 
 #include "ledger/engine/internal.h"
@@ -22,15 +19,6 @@ static int tear_down(void **state)
     (void)state;
     driver_close(&driver); /* its state is made anew from its records, and compared */
     return 0;
-}
-
-/* As if an older program had led so far. */
-static void lead_at_level_0(void)
-{
-    driver_resign(&driver);
-    driver.ledger->position.level = 0;
-    driver.ledger->store_view.view.level = 0;
-    driver_lead(&driver);
 }
 
 static struct command make_raise(uint64_t to)
@@ -87,13 +75,14 @@ static void an_empty_ledger_is_raised_without_a_record(void **state)
 static void what_the_level_has_not_is_refused_until_it_is_raised(void **state)
 {
     (void)state;
-    const struct command payment = make_payment(7, "alice", "bob", 1);
-    const struct command raise = make_raise(1);
+    struct command payment = make_payment(7, "alice", "bob", 1);
+    payment.payment.has_reference = true;
+    payment.payment.reference = TEXT("padded ");
+    const struct command raise = make_raise(LEVEL_REFERENCE_FORMS);
     const struct command beyond = make_raise(LEVEL_NEWEST + 1);
     struct outcome outcome;
     driver_lead(&driver);
     driver_make_bank(&driver);
-    lead_at_level_0();
     const uint64_t seq = driver_seq(&driver);
     assert_false(ledger_waiting(driver.ledger, 0)); /* only people raise a ledger that is in use */
     assert_int_equal(driver_do(&driver, &payment, NULL), CODE_NOT_SUPPORTED_YET);
@@ -101,7 +90,7 @@ static void what_the_level_has_not_is_refused_until_it_is_raised(void **state)
     assert_true(driver_seq(&driver) == seq);
     assert_int_equal(driver_do(&driver, &raise, &outcome), CODE_OK);
     assert_true(outcome.seq == seq + 1 && !outcome.replayed);
-    assert_int_equal(ledger_position(driver.ledger).level, 1);
+    assert_int_equal(ledger_position(driver.ledger).level, LEVEL_REFERENCE_FORMS);
     assert_int_equal(driver_do(&driver, &payment, NULL), CODE_OK);
     assert_int_equal(driver_do(&driver, &raise, &outcome), CODE_OK);
     assert_true(outcome.replayed && driver_seq(&driver) == seq + 2);

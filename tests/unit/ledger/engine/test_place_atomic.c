@@ -188,7 +188,9 @@ static void a_batch_that_never_fits_is_refused_whole(void **state)
     struct call *call = call_make_long(REQUEST_ATOMIC, 1000, 300); /* about 1.2 MB */
     const uint64_t before = driver_seq(&driver);
     driver_submit(&driver, call);
-    assert_null(driver_verify(&driver));
+    const struct ledger_entry *entry = driver_verify(&driver);
+    assert_false(call->answered);
+    (void)driver_apply_entry(&driver, entry);
     assert_true(call->answered && driver_seq(&driver) == before);
     assert_int_equal(call->request.code, CODE_BATCH_TOO_LARGE);
     assert_int_equal(call->request.outcomes_count, 0);

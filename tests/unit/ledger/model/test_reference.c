@@ -65,6 +65,19 @@ static void other_spellings_wait_for_their_level(void **state)
     assert_true(driver_posted(&driver, "bob") == 2);
 }
 
+/* The gateway makes this refusal final, but a successor may have posted the payment. */
+static void a_deposed_leader_does_not_know_the_level(void **state)
+{
+    (void)state;
+    const struct command command = payment_of(10, DECOMPOSED);
+    struct call *call = call_make(REQUEST_SINGLE, &command, 1);
+    driver_submit(&driver, call);
+    (void)driver_verify(&driver);
+    driver_resign(&driver);
+    assert_int_equal(call->request.code, CODE_LEADERSHIP_LOST);
+    call_free(call);
+}
+
 /* U+0958 has three bytes, and six in NFC. */
 static void empty_and_long_forms_have_keys(void **state)
 {
@@ -137,6 +150,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(other_spellings_wait_for_their_level),
+        TEST(a_deposed_leader_does_not_know_the_level),
         TEST(empty_and_long_forms_have_keys),
         TEST(an_import_may_have_two_spellings_posted),
     };
