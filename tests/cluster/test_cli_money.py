@@ -8,7 +8,7 @@ from book import fresh
 from client import new_id, payment
 from cluster import free_ports
 from command_line import Cli, pay_tool, town
-from exit_statuses import REFUSED, UNKNOWN, UNREACHABLE, USAGE
+from exit_statuses import DONE, REFUSED, UNKNOWN, UNREACHABLE, USAGE
 from harness import case
 
 
@@ -121,11 +121,12 @@ async def a_hold_is_never_called_posted(run):
     path = os.path.join(cluster.dir, "hold.json")
     with open(path, "w", encoding="ascii") as file:
         json.dump({**plain, "hold_seconds": 600}, file)
-    for status in ("held", "released"):
-        told = json.loads(pay_tool(cluster, "batch", path, "--json").stdout)
-        assert told["payments"][0]["status"] == status and told["holds"] == 1, told
+    for status, shown, end in (("held", "held", DONE), ("released", "refused", REFUSED)):
+        told = json.loads(pay_tool(cluster, "batch", path, "--json", status=end).stdout)
+        assert told["payments"][0]["status"] == shown, told
+        assert told.get("holds", 0) == (status == "held"), told
         assert told["posted"] + told["posted_before"] == 0, told
-        assert status in pay_tool(cluster, "batch", path).stdout
+        assert status in pay_tool(cluster, "batch", path, status=end).stdout
         reply = await client.reply("payment.create", plain)
         assert reply["error"]["data"]["original"]["status"] == status, reply
         if status == "held":
