@@ -3,8 +3,9 @@
 # and share one scope, so a module must follow those that it imports, and names must be unique.
 set(page_dir ${CMAKE_SOURCE_DIR}/gateway/page)
 set(page_script "")
-foreach(name api format dom fit calendar chart feed cluster books actions payments refund order
-             journal csv sums accounts search trial finance access volume overview main)
+foreach(name api format legs place dom fit calendar chart feed cluster books actions payments
+             refund order journal csv sums accounts search trial finance access volume overview
+             main)
     file(READ ${page_dir}/${name}.js module)
     string(APPEND page_script "${module}")
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page_dir}/${name}.js)

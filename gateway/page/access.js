@@ -1,7 +1,9 @@
 // The Access page: users with their keys, mandates and rules, with what is left of each limit.
 import { actionButtons } from './actions.js'
 import { LINEARIZABLE, codeOf, read, session, write } from './api.js'
-import { badge, facts, heading, idText, link, make, note, paged, part, section } from './dom.js'
+import { addresses, typedFields } from './calendar.js'
+import { badge, facts, folded, heading, idText, link, make, note, paged, part,
+  section } from './dom.js'
 import { counted, learnCurrencies, limitText, moment, money } from './format.js'
 /** @import { Action } from './actions.js' */
 /** @import { Child, Identity, Results, Route } from './types.js' */
@@ -9,6 +11,7 @@ import { counted, learnCurrencies, limitText, moment, money } from './format.js'
 /** @typedef {Results['rule.list']['rules'][0]} Rule */
 
 const RULES_PAGE_ROWS = 64 // as many as can be active
+const FILTERED_PAGE = { limit: 500 } // where the page drops most rows
 
 /** @param {string | null} until @param {string} time of the ledger, which stands still when idle */
 const hasExpired = (until, time) =>
@@ -18,6 +21,10 @@ const hasAllAccounts = (/** @type {User} */ { role }) => ['admin', 'operate'].in
 const patternLink = (pattern) => pattern === '*' ? 'any account' : Object.assign(
   link('account', pattern), pattern.endsWith('*')
   && { href: `#accounts?${new URLSearchParams({ prefix: pattern.slice(0, -1) })}` })
+/** Whether any of the names contains the text, in any letter case.
+ * @param {string} text @param {string[]} names */
+const contains = (text, names) =>
+  names.some((one) => one.toLowerCase().includes(text.toLowerCase()))
 const stacked = (/** @type {Child[]} */ lines) =>
   make('div', 'lines', ...lines.map((line) => line && make('div', '', line)))
 
@@ -36,10 +43,11 @@ const revocation = (user, number, me) => ({ verb: 'Revoke', danger: true,
     return `Key ${number} of ${user.id} is revoked.`
   } })
 
-/** @param {Identity | null} me @param {AbortSignal} signal */
-const usersList = (me, signal) => paged('user.list', {}, signal, {
-  heads: 'User|Role|Accounts|Rate limit|>API keys', empty: 'There are no users.',
-  rows: ({ users, time }) => users.map((user) => [
+/** @param {Identity | null} me @param {string} find @param {AbortSignal} signal */
+const usersList = (me, find, signal) => paged('user.list', find ? FILTERED_PAGE : {}, signal, {
+  heads: 'User|Role|Accounts|Rate limit|>API keys',
+  empty: find ? 'No user matches.' : 'There are no users.',
+  rows: ({ users, time }) => users.filter((user) => contains(find, [user.id])).map((user) => [
     make('span', '', idText(user.id), ' ', user.frozen && badge('frozen'),
       user.maker && make('small', '', 'delegated by ', idText(user.maker))),
     make('span', '', user.role, user.may && make('small', 'wrap', `may ${user.may.join(', ')}`),
@@ -58,10 +66,14 @@ const leftOf = ({ available, resets_at: resets, per, currency }) =>
     per === 'payment' ? make('small', '', 'for each payment')
       : resets && make('small', '', `resets ${moment(resets).slice(0, 16)} UTC`))
 
-/** @param {AbortSignal} signal */
-const mandatesList = (signal) => paged('mandate.list', LINEARIZABLE, signal, {
-  heads: 'Mandate|Holder|From|To|>Limit|=Left', empty: 'There are no mandates that you can see.',
-  rows: async ({ mandates, seq, time }) => {
+/** @param {string} find @param {AbortSignal} signal */
+const mandatesList = (find, signal) => paged('mandate.list', { ...LINEARIZABLE,
+  ...find && FILTERED_PAGE }, signal, {
+  heads: 'Mandate|Holder|From|To|>Limit|=Left',
+  empty: find ? 'No mandate that you can see matches.' : 'There are no mandates that you can see.',
+  rows: async ({ mandates: all, seq, time }) => {
+    const mandates = all
+      .filter((one) => contains(find, [one.id, one.holder, one.debit, one.credit]))
     await learnCurrencies(mandates.map((one) => one.currency), seq)
     return mandates.map((one) => [make('span', '', idText(one.id),
       one.giver && make('small', '', 'granted by ', idText(one.giver)),
@@ -101,21 +113,22 @@ const rulesList = (account, signal) => paged('rule.list',
 
 /** @param {Route} route */
 export async function accessView({ query, signal }) {
-  const account = query.get('account') ?? ''
-  const input = make('input', { id: 'account', value: account, placeholder: 'account id',
-    spellcheck: false, autocapitalize: 'none', maxLength: 64 })
+  const [account, find] = [query.get('account') ?? '', query.get('name') ?? '']
+  /** @param {string} id @param {string} label @param {string} placeholder */
+  const field = (id, label, placeholder) => make('label', '', label, make('input', { id,
+    value: query.get(id) ?? '', placeholder, spellcheck: false, autocapitalize: 'none',
+    maxLength: 64 }))
   const form = make('form', { className: 'dates', onsubmit: (event) => {
     event.preventDefault()
-    const query = new URLSearchParams({ account: input.value.trim() })
-    if (!input.value.includes('plk1_')) location.hash = `#access?${query}`
-  } }, make('label', '', 'What is left for', input), make('button', { id: 'apply' }, 'Show'))
-  return [heading('Access'), section('Users and API keys', part(async () => {
+    location.hash = addresses('access', query)(typedFields())
+  } }, field('name', 'Users and mandates', 'name contains'),
+  field('account', 'What is left for', 'account id'), make('button', { id: 'apply' }, 'Show'))
+  return [heading('Access'), folded(`Filters: ${[find, account].filter(Boolean).join(', ')
+    || 'none'}`, form), section('Users and API keys', part(async () => {
     const me = await session.identity
-    return [!me || ['admin', 'operate'].includes(me.role) ? usersList(me, signal)
+    return [!me || ['admin', 'operate'].includes(me.role) ? usersList(me, find, signal)
       : note(`You are ${me.user}, with the role ${me.role} and key ${me.key_number}. `
         + 'The list of users needs the role operate or admin.')]
-  })), section('Mandates', mandatesList(signal)),
-  make('section', '',
-    make('div', 'bar', make('h2', '', 'Rules', account && ` of ${account}`), form),
-    rulesList(account, signal))]
+  })), section('Mandates', mandatesList(find, signal)),
+  section(account ? `Rules of ${account}` : 'Rules', rulesList(account, signal))]
 }

@@ -2,12 +2,14 @@
 import { freezeButton } from './actions.js'
 import { read, scan, session } from './api.js'
 import { keepView, zoneWarning } from './books.js'
-import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState, statementLink,
-  timeSwitch, zoned, zoneOf, zoneSelect } from './calendar.js'
+import { addresses, byEffective, choices, dateInput, dayOf, knownOn, knownWarning, midnight,
+  periodState, statementLink, timeSwitch, typedFields, zoned, zoneOf,
+  zoneSelect } from './calendar.js'
 import { chart } from './chart.js'
 import { downloadBar, statementCsv } from './csv.js'
 import { badge, facts, folded, heading, link, make, metadata, paged, part, update } from './dom.js'
 import { decimal, grouped, limitText, moment, money } from './format.js'
+import { movingLegs } from './legs.js'
 import { holds, isKnown, onlyExtends, paymentName, pending, refusals,
   statusOf } from './payments.js'
 import { prefixSums } from './sums.js'
@@ -20,6 +22,8 @@ const FREEZE_SCANS_MAX = 8
 const END_OF_TIME = '2261-01-01T00:00:00Z'
 export const PREFIX_HELP = 'An account id has at most 64 characters from A-Z a-z 0-9 : . _ -'
 export const ACCOUNT_PREFIX = /^[\w:.-]{0,64}$/
+/** Also takes a prefix as the console shows it, such as `seller:*`. @param {string | null} text */
+export const prefixOf = (text) => (text ?? '').replace(/(?<=.)\*$/, '')
 
 const available = (/** @type {Account} */ one) =>
   one.available === null ? 'No limit' : money(one.available, one)
@@ -44,7 +48,7 @@ export async function accountsView({ query, signal }) {
     placeholder: 'customer:', spellcheck: false, autocapitalize: 'none' })
   let typed = new AbortController() // ends the sums of the previous prefix
   const listOf = (/** @type {string} */ prefix) =>
-    accountsWithSums(AbortSignal.any([signal, typed.signal]), prefix)
+    accountsWithSums(AbortSignal.any([signal, typed.signal]), prefixOf(prefix))
   const list = make('div', '', listOf(input.value))
   let timer = 0
   input.oninput = () => {
@@ -52,7 +56,7 @@ export async function accountsView({ query, signal }) {
     timer = setTimeout(() => {
       const prefix = input.value.trim()
       if (signal.aborted || prefix.includes('plk1_')) return
-      history.replaceState(null, '', `#accounts?${new URLSearchParams({ prefix })}`)
+      history.replaceState(history.state, '', `#accounts?${new URLSearchParams({ prefix })}`)
       typed.abort()
       typed = new AbortController()
       list.replaceChildren(listOf(prefix))
@@ -62,9 +66,10 @@ export async function accountsView({ query, signal }) {
 }
 
 /** Shows every change if the period fits in one page, and otherwise evenly spaced balances.
- * @param {Account} account @param {Period} period @param {string} zone */
+ * @param {Results['account.get']} account @param {Period} period @param {string} zone */
 async function balanceChart(account, period, zone) {
-  const page = await read('account.statement', { ...period, limit: 1000 })
+  const page = await read('account.statement',
+    { ...period, to: await endOf(account, period), limit: 1000 })
   const now = Math.max(Date.now(), Date.parse(page.time))
   const end = Math.min(now, period.to ? Date.parse(period.to) : now)
   const start = Math.min(end, Math.max(...[account.opened_at, period.from ?? account.opened_at]
@@ -72,7 +77,8 @@ async function balanceChart(account, period, zone) {
   const inner = page.cursor === null ? page.lines
     : await Promise.all(Array.from({ length: BALANCE_SAMPLES - 1 }, async (_, index) => {
       const time = new Date(start + 1 + (end - start) * (index + 1) / BALANCE_SAMPLES).toISOString()
-      return { time, posted: (await read('account.get', { id: account.id, at: time })).posted }
+      return { time, posted: Date.parse(time) > Date.parse(page.time) ? page.closing
+        : (await read('account.get', { id: account.id, at: time })).posted }
     }))
   const values = [page.opening, ...inner.map((one) => one.posted), page.closing]
   const title = end < now ? 'Balance until the end of the period' : 'Balance'
@@ -84,16 +90,6 @@ async function balanceChart(account, period, zone) {
   return [figure]
 }
 
-/** The part of an amount that is not in the balance. @param {bigint} credit @param {Account} of */
-const creditPart = (credit, of) => credit > 0n
-  && make('small', '', `of which ${money(credit, of)} credit`)
-
-/** @param {Account} account @param {string} own */
-function statementAmount(account, own, credit = '0') {
-  const all = BigInt(own) + BigInt(credit)
-  return all > 0n && make('span', '', money(all, account), creditPart(BigInt(credit), account))
-}
-
 /** @param {Results['account.statement']['lines'][0]} line */
 function lineMetadata(line) {
   const original = metadata({ metadata: line.original_metadata,
@@ -102,33 +98,54 @@ function lineMetadata(line) {
     original)
 }
 
-/** @param {Account} account @param {Period} period @param {Route} route */
+/** The seq at which the period ends, or that of `account` if the period is still running. All reads
+ * of the page end there, so they agree while payments go on.
+ * @param {Results['account.get']} account @param {Period} period */
+const endOf = async ({ seq }, period) => !period.to ? seq
+  : Math.min(seq, (await read('account.statement',
+    { ...period, limit: 1, stale: null, min_seq: seq })).seq)
+
+/** The range of a statement as params that name one seq, and a remark on it.
+ * @param {Results['account.get']} account @param {Period} period @param {URLSearchParams} query */
+async function statementRange(account, period, query) {
+  if (!byEffective(query)) return { range: { ...period, to: await endOf(account, period) } }
+  const [zone, known, before] = [zoneOf(query), knownOn(query), period.to ?? END_OF_TIME]
+  const range = { id: period.id, effective_from: period.from, effective_before: before }
+  const state = await periodState(before, zone)
+  const { seq, provisional } = await read('account.list',
+    { limit: 1, at: known ? midnight(known, zone, 1) : null, stale: null })
+  return { range: { ...range, at: seq },
+    state: known && !provisional ? knownWarning(known) : state }
+}
+
+/** @param {Results['account.get']} account @param {Period} period @param {Route} route */
 async function statement(account, period, { query, signal }) {
-  const [zone, effective] = [zoneOf(query), byEffective(query)]
-  const before = period.to ?? END_OF_TIME
-  const params = { ...!effective ? period
-    : { id: period.id, effective_from: period.from, effective_before: before, stale: null },
-  ...query.get('order') === 'newest' && { order: 'newest' },
-  ...account.expiring !== undefined && !query.get('cash') && { with_expiring: true } }
+  const [zone, effective, known] = [zoneOf(query), byEffective(query), knownOn(query)]
+  const { range, state } = await statementRange(account, period, query)
+  const credit = account.expiring !== undefined && !query.get('cash')
+  const params = { ...range, ...query.get('order') === 'newest' && { order: 'newest' },
+    ...credit && { with_expiring: true } }
   const notes = Boolean(query.get('metadata')) && { with_metadata: true }
-  const state = effective && await periodState(before, zone)
-  const { opening, closing } = await read('account.statement', { ...params, limit: 1 })
+  const { opening, closing, seq } = await read('account.statement', { ...params, limit: 1 })
   const name = ['statement', account.id, query.get('from'), query.get('to'),
-    effective && 'effective']
+    effective && 'effective', known && `known-${known}`]
+  const side = (amount = '0') => amount !== '0' && money(amount, account)
   return [state,
     ...downloadBar(facts('figures', { 'Opening balance': money(opening, account),
       'Closing balance': money(closing, account) }), name, signal,
     (progress) => statementCsv(params, zone, signal, progress)),
+    make('p', 'about', `As of seq ${seq}.`, credit && ' Expiring credit is not part of these '
+      + 'balances. Its grants are in the statements of the accounts in the Credit tab.'),
     paged('account.statement', { ...params, ...notes }, signal, {
-      heads: `Payment|With|>Debit|>Credit|=Balance|>${effective ? 'Effective|>Posted' : 'Time'} (${
-        zone})`,
+      heads: `Payment|With|>Debit|>Credit|=Balance|${credit ? '>Expiring debit|>Expiring credit|'
+        : ''}>${effective ? 'Effective|>Posted' : 'Time'} (${zone})`,
       empty: 'No money moved in this period.',
       rows: (page) => page.lines.map((line) => [
         make('div', '', paymentName({ ...line, id: line.payment }), notes && lineMetadata(line)),
         line.counterpart ? statementLink(line.counterpart, query) : 'several accounts',
-        statementAmount(account, line.debits, line.expiring_debits),
-        statementAmount(account, line.credits, line.expiring_credits),
-        money(line.posted, account), ...[...effective ? [line.effective_at] : [], line.time]
+        side(line.debits), side(line.credits), money(line.posted, account),
+        ...credit ? [side(line.expiring_debits), side(line.expiring_credits)] : [],
+        ...[...effective ? [line.effective_at] : [], line.time]
           .map((time) => time && moment(zoned(time, zone)))]) })]
 }
 
@@ -145,26 +162,29 @@ const statementChoices = (account, query, address) => make('div', 'switches',
  * @param {Account} account @param {Payment} one @param {string} zone */
 function activityRow(account, one, zone) {
   const legs = one.legs.filter((leg) => [leg.debit, leg.credit].includes(account.id))
-  const moving = legs.filter((leg) => leg.amount !== '0')
-  const others = [...new Set((moving.length > 0 ? moving : legs)
+  const others = [...new Set(movingLegs(legs)
     .map((leg) => leg.debit === account.id ? leg.credit : leg.debit))]
+  const signOf = (/** @type {Payment['legs'][0]} */ leg) =>
+    leg[account.normal] === account.id ? 1n : -1n
+  const net = legs.reduce((sum, leg) => sum + signOf(leg) * BigInt(leg.amount), 0n)
   // In a payment with credit, only the last leg names the main account.
   const isMain = one.expiring !== undefined && legs[0] === one.legs.at(-1)
   const credit = one.legs.slice(0, isMain ? -1 : 0)
-    .reduce((sum, leg) => sum + BigInt(leg.amount), 0n)
-  const net = legs.reduce((sum, leg) =>
-    sum + (BigInt(leg.amount) + credit) * (leg[account.normal] === account.id ? 1n : -1n), 0n)
+    .reduce((sum, leg) => sum + signOf(legs[0]) * BigInt(leg.amount), 0n)
   const reserves = one.kind === 'hold' || one.kind === 'raise' || one.status === 'pending'
   const frees = one.kind === 'release' || one.kind === 'lower' || one.status === 'refused'
-  const [sign, look] = !isKnown(one) ? [`${one.kind} `, 'soft']
-    : reserves ? ['held ', 'soft'] : frees ? ['freed ', 'soft']
-      : net > 0n ? ['+', 'good'] : [net < 0n ? '\u2212' : '', '']
+  const change = (/** @type {bigint} */ amount) => {
+    const [sign, look] = !isKnown(one) ? [`${one.kind} `, 'soft']
+      : reserves ? ['held ', 'soft'] : frees ? ['freed ', 'soft']
+        : amount > 0n ? ['+', 'good'] : [amount < 0n ? '\u2212' : '', '']
+    return make('span', look, sign + money(amount < 0n ? -amount : amount, account))
+  }
   const last = legs.at(-1)
   return [paymentName(one), statusOf(one), make('span', '', others[0] && link('account', others[0]),
     others.length > 1 && make('span', 'soft', `\u00a0+${others.length - 1}`)),
-  !onlyExtends(one) && make('span', look, sign + money(net < 0n ? -net : net, account),
-    creditPart(credit, account)),
+  !onlyExtends(one) && (net !== 0n || credit === 0n) && change(net),
   money(last?.debit === account.id ? last.debit_balance : last?.credit_balance, account),
+  ...account.expiring === undefined ? [] : [credit !== 0n && change(credit)],
   moment(zoned(one.time, zone))]
 }
 
@@ -172,17 +192,19 @@ function activityRow(account, one, zone) {
  * @param {URLSearchParams} query @param {ReturnType<typeof addresses>} address */
 function periodForm(query, address) {
   const zone = zoneOf(query)
-  const [from, to] = ['from', 'to'].map((name) => dateInput(name, query.get(name) ?? ''))
-  const tz = zoneSelect(zone)
+  const [from, to, known] = ['from', 'to', 'known']
+    .map((name) => dateInput(name, query.get(name) ?? ''))
   return make('form', { className: 'bar', onsubmit: (event) => {
     event.preventDefault()
-    location.hash = address({ from: from.value, to: to.value, tz: tz.value })
+    location.hash = address(typedFields())
   } }, choices('Period', query, address, { 'All time': { from: '', to: '' },
     Today: { from: dayOf(zone, 0), to: dayOf(zone, 0) },
     'This month': { from: dayOf(zone, 0, 1), to: dayOf(zone, 1, 0) },
     'Last month': { from: dayOf(zone, -1, 1), to: dayOf(zone, 0, 0) } }),
   make('div', 'dates', make('label', '', 'From', from), make('label', '', 'To', to),
-    tz, make('button', { id: 'apply' }, 'Apply')))
+    query.get('tab') === 'statement' && byEffective(query)
+      && make('label', '', 'As known on', known),
+    zoneSelect(zone), make('button', { id: 'apply' }, 'Apply')))
 }
 
 /** Finds the update that froze the account. One that also sets something else may only have
@@ -259,9 +281,10 @@ export async function accountView(route) {
   }
   /** @type {Record<string, () => Promise<Child[]>>} */
   const tabs = {
-    activity: async () => [paged('payment.list', { ...period(), id: undefined, account: id },
-      signal, { heads: `Payment|Status|With|=Change|>Balance|>Time (${zone})`,
-        empty: 'No payments in this period.',
+    activity: async () => [paged('payment.list',
+      { account: id, from: period().from, to: await endOf(account, period()) }, signal, {
+        heads: `Payment|Status|With|=Change|>Balance|${account.expiring === undefined ? ''
+          : '>Expiring credit|'}>Time (${zone})`, empty: 'No payments in this period.',
         rows: (page) => page.payments.map((one) => activityRow(account, one, zone)) })],
     statement: async () => [statementChoices(account, query, address),
       part(async () => statement(account, period(), route))],
@@ -276,7 +299,7 @@ export async function accountView(route) {
       'Opened (UTC)': moment(account.opened_at), Metadata: metadata(account) })],
   }
   const tab = Object.hasOwn(tabs, wanted) ? wanted : 'activity'
-  const of = [id, account.entries, from, to, zone].join()
+  const of = [id, account.opened_at, account.entries, from, to, zone].join()
   if (drawn.of !== of || !drawn.chart.querySelector('figure')) {
     drawn = { of, chart: make('div', '', part(async () => balanceChart(account, period(), zone))) }
   }

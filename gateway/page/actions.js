@@ -1,15 +1,17 @@
 // How the console changes something, and the actions that approve and freeze. Each action needs a
 // confirmation by the person at the browser. No address triggers one, and a frame offers none.
-import { codeOf, read, session, write } from './api.js'
+import { LINEARIZABLE, codeOf, read, session, write } from './api.js'
 import { effectiveFact } from './books.js'
 import { byId, facts, failure, make, metadata, table, update } from './dom.js'
-import { money, reason, total } from './format.js'
+import { money, reason } from './format.js'
+import { movingLegs, sideSum, total } from './legs.js'
 /** @import { Account, Child, Payment } from './types.js' */
 
 /** A double click, also one that began in another site's window, must not confirm. */
 const CONFIRM_DELAY_MS = 600
 /** The node forbids frames too, but a proxy may drop that header. */
 const FRAMED = window.top !== window
+const FROZEN_CHECKS_MAX = 32 // fewer than the burst of the lowest rate limit
 const UNSETTLED = 'An earlier attempt had an unknown outcome. It may have taken effect, or may '
   + 'still arrive.'
 
@@ -57,6 +59,7 @@ function askToConfirm({ verb, title, danger, details, validate, run }, signal) {
       update(button, 'Try again')
       button.disabled = false
       button.hidden = !isUnsettled && !repeatable
+      body.disabled = isUnsettled || !repeatable
     }
   }
   dialog.onclose = () => {
@@ -84,24 +87,52 @@ export const actionButtons = (signal, ...actions) => !FRAMED && make('span', 'bu
     onclick: () => askToConfirm(action, signal) }, action.verb)))
 
 /** @param {Payment} payment */
-const paymentSummary = ({ id, legs, reference, by, force, ...rest }) => [
-  table('From|To|=Amount', legs.map((leg) => [leg.debit, leg.credit, money(leg.amount, leg)])),
-  facts('details', { Reference: reference && make('bdi', '', reference), 'Sent by': by,
-    ...effectiveFact(rest), Forced: force && 'Yes', Id: make('code', '', id),
-    Metadata: metadata(rest) })]
+const paymentSummary = ({ id, legs, reference, by, force, original, ...rest }) => [
+  table('From|To|=Amount',
+    movingLegs(legs).map((leg) => [leg.debit, leg.credit, money(leg.amount, leg)])),
+  facts('details', { 'Refund of': original && make('bdi', '', rest.original_reference ?? original),
+    Reference: reference && make('bdi', '', reference), 'Sent by': by, ...effectiveFact(rest),
+    Forced: force && 'Yes', Id: make('code', '', id), Metadata: metadata(rest) })]
+
+/** @param {string} verb @param {Payment} payment */
+const decisionTitle = (verb, { kind, legs }) =>
+  `${verb} ${kind ? `the ${kind} of ` : ''}${total(legs)}?`
+
+/** Warns if a freeze would refuse the payment, or may do so unseen. A freeze stops what lowers a
+ * balance, and all use of that account's credit. @param {Payment} payment */
+async function freezeWarning({ legs, force, use_expiring: usesCredit }) {
+  if (force) return null
+  const ids = [...new Set(legs.flatMap((leg) => [leg.debit, leg.credit]))]
+  const seen = (await Promise.all(ids.slice(0, FROZEN_CHECKS_MAX).map((id) =>
+    read('account.get', { id, ...LINEARIZABLE })
+      .catch((error) => codeOf(error) === 'not_found' ? [] : Promise.reject(error))))).flat()
+  const frozen = seen.find(({ id, state, normal }) => state === 'frozen' && (usesCredit
+    ? id === legs.at(-1)?.debit
+    : sideSum(legs, normal, id) < sideSum(legs, normal === 'debit' ? 'credit' : 'debit', id)))
+  if (frozen) {
+    return make('p', 'alert warn', `${frozen.id} is frozen, so the last approval refuses this `
+      + 'payment for good. To pay it, have the account unfrozen first.')
+  }
+  return legs.some((leg) => !seen.some(({ id }) => id === leg.debit)) && make('p', 'alert warn',
+    'You cannot see whether the payer is frozen. If so, the last approval refuses this payment for '
+    + 'good.')
+}
 
 /** @param {Payment} payment @returns {Action} */
-const approval = (payment) => ({ verb: 'Approve', title: `Approve ${total(payment.legs)}?`,
-  details: () => [make('p', '', 'The last required approval pays it at once.'),
-    ...paymentSummary(payment)],
+const approval = (payment) => ({ verb: 'Approve', title: decisionTitle('Approve', payment),
+  details: async () => [make('p', '', 'The last required approval pays it at once.'),
+    await freezeWarning(payment), ...paymentSummary(payment)],
   run: async () => {
-    const { status, replayed } = await write('payment.approve', { id: payment.id })
+    const { status, replayed } = await write('payment.approve', { id: payment.id }).catch(
+      (error) => Promise.reject(!error.settled ? error : Object.assign(new Error('Nothing was '
+        + `paid. The payment is refused for good: ${reason({ ...payment, error })}. To pay it, its `
+        + 'sender must send a new one.'), { settled: true })))
     return status === 'pending' ? 'Your approval is recorded. The payment needs further approval.'
       : replayed ? 'The payment was already posted.' : 'Approved. The payment is posted.'
   } })
 
 /** @param {Payment} payment @returns {Action} */
-const rejection = (payment) => ({ verb: 'Reject', title: `Reject ${total(payment.legs)}?`,
+const rejection = (payment) => ({ verb: 'Reject', title: decisionTitle('Reject', payment),
   danger: true,
   details: () => [make('p', '', 'The payment is refused for good, and its money is freed.'),
     ...paymentSummary(payment)],

@@ -46,7 +46,7 @@ export async function keepView(path, query, signal) {
     if (isZone(tz)) books.kept = { by, tz }
   } else if (query.get('period') && !query.get('by')) query.set('by', 'effective')
   if (path === 'finance' && isZone(query.get('tz') || 'UTC')) books.finance = `${query}`
-  if (`${query}` !== before) history.replaceState(null, '', `#${path}?${query}`)
+  if (`${query}` !== before) history.replaceState(history.state, '', `#${path}?${query}`)
 }
 
 /** Warns if days in this zone are not those of the books. @param {string} zone */

@@ -1,6 +1,6 @@
 // Dates and times in a chosen time zone, and the forms that choose them.
 import { read } from './api.js'
-import { link, make } from './dom.js'
+import { byId, link, make } from './dom.js'
 
 const DATES = { min: '1970-01-01', max: '2260-12-31' }
 const OFFSET_SECONDS_MAX = 16 * 3600 // more than that of any zone
@@ -86,12 +86,22 @@ export const addresses = (path, query) => (/** @type {Record<string, string>} */
   `#${path}?${new URLSearchParams(Object.entries({ ...Object.fromEntries(query), ...changes })
     .filter(([name, value]) => value && !(name === 'tz' && value === 'UTC' && !query.has('tz'))))}`
 
-/** Links that each set some parameters. @param {string} label @param {URLSearchParams} query
+/** The fields of the view's form, as parameters. An API key must not get into an address. */
+export const typedFields = () => Object.fromEntries(
+  [...byId('view').querySelector('form')?.querySelectorAll('input, select') ?? []]
+    .map(({ id }) => [id === 'zone' ? 'tz' : id, byId(id).value.trim()])
+    .filter(([, value]) => !value.includes('plk1_')))
+
+/** Links that each set some parameters, and keep what was typed.
+ * @param {string} label @param {URLSearchParams} query
  * @param {ReturnType<typeof addresses>} address
  * @param {Record<string, Record<string, string>>} options */
 export const choices = (label, query, address, options) =>
   make('nav', { className: 'choices', ariaLabel: label }, ...Object.entries(options)
     .map(([name, changes]) => make('a', { id: `choice-${name.replaceAll(' ', '-')}`,
+      onclick: ({ target }) => {
+        Object.assign(target ?? {}, { href: address({ ...typedFields(), ...changes }) })
+      },
       href: address(changes), ariaCurrent: `${Object.entries(changes)
         .every(([key, value]) => (query.get(key) ?? '') === value)}` }, name)))
 
@@ -99,9 +109,14 @@ export const choices = (label, query, address, options) =>
  * @param {URLSearchParams} query @param {Record<string, string>} [days] `from` and `to` */
 export const statementLink = (id, query, days) => Object.assign(link('account', id), {
   href: addresses(`account/${id}`, new URLSearchParams([...query].filter(([name]) =>
-    ['by', 'tz', 'from', 'to'].includes(name))))({ tab: 'statement', ...days }) })
+    ['by', 'tz', 'from', 'to', 'known'].includes(name))))({ tab: 'statement', ...days }) })
 
 export const byEffective = (/** @type {URLSearchParams} */ query) => query.get('by') === 'effective'
+/** The last day whose payments a report by effective time includes, if the user chose one.
+ * @param {URLSearchParams} query */
+export const knownOn = (query) => (byEffective(query) && query.get('known')) || ''
+export const knownWarning = (/** @type {string} */ day) =>
+  make('p', 'alert warn', `Payments after ${day} are left out.`)
 /** @param {URLSearchParams} query @param {ReturnType<typeof addresses>} address */
 export const timeSwitch = (query, address) => choices('Date payments by', query, address,
   { 'Ledger time': { by: query.get('by') ? 'ledger' : '' }, 'Effective time': { by: 'effective' } })

@@ -109,10 +109,13 @@ function nodeRow(node, status) {
     node.version, node.started && duration(now - Date.parse(node.started))]
 }
 
-export const problems = (/** @type {Status} */ status) => status.problems
-  .filter((one) => one.text !== status.summary).map(({ over, severity, text, help }) =>
-    make('li', '', over ? badge('resolved') : badge(severity), ` ${capital(text)} `,
-      !over && make('small', '', `See ${help}`)))
+/** The problems without those that repeat the summary, because they lag behind it. */
+export const problemsOf = (/** @type {Status} */ status) =>
+  status.problems.filter((one) => !['payments_stopped', 'no_spare'].includes(one.code))
+
+export const problemItem = (/** @type {Status['problems'][0]} */ { over, severity, text, help }) =>
+  make('li', '', over ? badge('resolved') : badge(severity), ` ${capital(text)} `,
+    !over && make('small', '', `See ${help}`))
 
 const hiddenCluster = () => note('Your API key may not see the totals, charts and nodes. '
   + 'They need read access to all accounts.')

@@ -3,7 +3,7 @@ import { read } from './api.js'
 import { zoned } from './calendar.js'
 import { failure, make, update } from './dom.js'
 import { decimal, grouped } from './format.js'
-/** @import { Child, Results } from './types.js' */
+/** @import { Account, Child, Results } from './types.js' */
 /** @typedef {(lines: number) => void} Progress */
 
 export const CSV_LINES_MAX = 1000000 // the browser holds the whole file, about 200 bytes a line
@@ -57,14 +57,34 @@ export async function statementCsv(params, zone, signal, progress) {
     + `${credit ? ',expiring debits,expiring credits' : ''}\n`, first, ...parts, last]
 }
 
-/** @param {object} params of `account.list` @param {AbortSignal} signal
- * @param {Progress} progress */
-export async function balancesCsv(params, signal, progress) {
+/** The cells "available" and "state" at an earlier seq. The ledger keeps no history of an account's
+ * settings, so both are empty if the settings have changed since.
+ * @param {Account} then @param {Account | undefined} now @param {Results['account.list']} page */
+function settingCells({ posted, held = '0', scale }, now, { seq, time }) {
+  if (!now || (now.changed_seq ?? 0) > seq) return ['', '']
+  const hasExpired = now.expires_at && Date.parse(now.expires_at) <= Date.parse(time)
+  return [now.overdraft === 'unlimited' ? now.overdraft : decimal(hasExpired ? 0n
+    : BigInt(posted) - BigInt(held) + BigInt(now.overdraft ?? 0), scale), now.state]
+}
+
+/** @param {{ prefix: string | null, at: number }} params of `account.list`
+ * @param {boolean} isNow adds the columns that only a read without `at` has
+ * @param {AbortSignal} signal @param {Progress} progress */
+export async function balancesCsv(params, isNow, signal, progress) {
   const effective = 'effective_before' in params
+  /** @type {Map<string, Account>} */
+  const current = new Map()
+  if (isNow) {
+    await csvLines('account.list', { prefix: params.prefix, stale: null, min_seq: params.at },
+      signal, progress, (page) => page.accounts.map((one) => current.set(one.id, one) && []))
+  }
   const { parts } = await csvLines('account.list', params, signal, progress,
-    (page) => page.accounts.map((one) => [cell(one.id), decimal(one.posted, one.scale),
-      ...effective ? [one.currency, one.normal]
-        : [decimal(one.held ?? '0', one.scale), '', one.currency, one.normal, '', one.entries]]))
+    (page) => page.accounts.map((one) => {
+      const [available, state] = settingCells(one, current.get(one.id), page)
+      return [cell(one.id), decimal(one.posted, one.scale),
+        ...effective ? [one.currency, one.normal] : [decimal(one.held ?? '0', one.scale), available,
+          one.currency, one.normal, state, one.entries]]
+    }))
   return [effective ? 'account,posted,currency,normal\n'
     : 'account,posted,held,available,currency,normal,state,entries\n', ...parts]
 }

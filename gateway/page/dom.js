@@ -1,8 +1,10 @@
 // The building blocks of every view. Strings always become text nodes, never markup.
 import { codeOf, scan } from './api.js'
+import { here } from './place.js'
 /** @import { Child, List, Results } from './types.js' */
 
 const PAGE_ROWS = 50
+const RELOADED_PAGES_MAX = 40 // of a list that the user returns to
 /** Characters that could reorder or hide the text around them. They are shown as escapes. */
 const CONTROLS = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu
 const VISIBLE = /[^\s\p{Default_Ignorable_Code_Point}]/u
@@ -46,6 +48,10 @@ export const badge = (/** @type {string} */ text, look = text) =>
 /** @param {string} title @param {Child[]} children */
 export const section = (title, ...children) =>
   make('section', '', make('h2', '', title), ...children)
+/** A section that stays hidden unless its list has a row, or more to search or to say.
+ * @param {string} title @param {Child} list */
+export const optionalSection = (title, list) =>
+  make('section', 'optional', make('h2', '', title), list)
 /** @param {Child} title @param {Child[]} children */
 export const heading = (title, ...children) =>
   make('div', 'heading', make('h1', { tabIndex: -1 }, title), ...children)
@@ -107,6 +113,11 @@ export const paged = (method, params, signal, list) => part(async () => {
   const [grid, state] = [table(list.heads, []), make('div', { role: 'status' })]
   const body = grid.getElementsByTagName('tbody')[0]
   let [cursor, busy] = [/** @type {string | null} */ (Reflect.get(params, 'cursor') ?? null), false]
+  // A list that is read again can end at another seq.
+  const name = JSON.stringify([method, list.empty, { ...params, at: 0, to: 0 }])
+  const { loads } = here.place
+  const before = Math.min(loads.get(name) ?? 1, RELOADED_PAGES_MAX)
+  let count = 0
   const load = async () => {
     const page = await scan(method, { limit: PAGE_ROWS, ...params, cursor }, list.rows, signal,
       list.least)
@@ -114,6 +125,7 @@ export const paged = (method, params, signal, list) => part(async () => {
     body.append(...added)
     if (document.activeElement === more) added[0]?.querySelector('a')?.focus()
     cursor = page.cursor
+    loads.set(name, Math.max(++count, before))
     grid.hidden = body.rows.length === 0
     more.hidden = cursor === null
     const gaveUp = added.length < (list.least ?? 1)
@@ -129,6 +141,7 @@ export const paged = (method, params, signal, list) => part(async () => {
     await load().catch((error) => update(state, failure(error)))
     busy = false
   } })
-  await load()
+  do await load()
+  while (count < before && cursor !== null && !signal.aborted)
   return [grid, state, more]
 })

@@ -1,7 +1,9 @@
 // Follows the newest payment events. The node pushes them while a person could still read along.
 // Above that rate the subscription is closed and the newest are sampled once a second, so neither
-// the node nor the browser does work in proportion to the load.
+// the node nor the browser does work in proportion to the load. They are also sampled while
+// no WebSocket can be opened, as behind some proxies.
 import { connect, scan, sleep } from './api.js'
+import { doubtScales } from './format.js'
 /** @import { Payment } from './types.js' */
 
 const FEED_ROWS = 20
@@ -16,6 +18,7 @@ export function followPayments(signal) {
   const feed = { state: 'Connecting', events: /** @type {Payment[] | null} */ (null) }
   /** Where to subscribe, or null to sample first. @type {object | null} */
   let position = null
+  let isBlocked = false
   const newest = () => feed.events?.[0]?.seq ?? 0
 
   async function sample() {
@@ -24,19 +27,24 @@ export function followPayments(signal) {
     const fresh = rows.filter((one) => one.seq > newest())
     const busy = fresh.length === FEED_ROWS && Date.parse(fresh[0].time)
       - Date.parse(fresh[FEED_ROWS - 1].time) < 1000 * FEED_ROWS / PUSHED_PER_SECOND_MAX
-    feed.events = [...fresh, ...feed.events ?? []].slice(0, FEED_ROWS)
-    if (busy) feed.state = 'Sampled each second'
-    else position = { from: Math.max(seq, newest()) }
+    if (fresh.length > 0 || !feed.events) {
+      feed.events = [...fresh, ...feed.events ?? []].slice(0, FEED_ROWS)
+    }
+    if (busy || isBlocked) feed.state = 'Sampled each second'
+    if (!busy) position ??= { from: Math.max(seq, newest()) }
   }
 
   /** Resolves with the next state when the subscription is over. @returns {Promise<string>} */
   const listen = () => new Promise((resolve) => {
     const socket = connect({ types, ...position })
     let [heard, pushed] = [performance.now(), 0]
+    isBlocked = true
+    socket.addEventListener('open', () => { isBlocked = false })
     const end = (state = 'Reconnecting') => {
       clearInterval(timer)
       socket.close()
-      resolve(state)
+      if (!isBlocked) doubtScales()
+      resolve(isBlocked ? feed.state : state)
     }
     const timer = setInterval(() => {
       pushed = 0
@@ -51,7 +59,7 @@ export function followPayments(signal) {
       if (error || method === 'ended') return end()
       if (id === 'event.subscribe') feed.state = 'Live'
       if (params) position = { cursor: params.cursor }
-      if (method !== 'event') return
+      if (method !== 'event' || params.seq <= newest()) return
       feed.events = [params, ...feed.events ?? []].slice(0, FEED_ROWS)
       if (++pushed <= PUSHED_PER_SECOND_MAX) return
       position = null
@@ -62,7 +70,7 @@ export function followPayments(signal) {
   async function follow() {
     for (; !signal.aborted; await sleep(1000)) {
       if (document.hidden) continue
-      if (!position) await sample().catch(() => { feed.state = 'Reconnecting' })
+      if (!position || isBlocked) await sample().catch(() => { feed.state = 'Reconnecting' })
       if (position && !signal.aborted) feed.state = await listen()
     }
   }

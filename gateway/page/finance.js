@@ -1,9 +1,9 @@
 // The Finance page, and its report of sums and balances at the end of a day.
-import { ACCOUNT_PREFIX, PREFIX_HELP } from './accounts.js'
+import { ACCOUNT_PREFIX, PREFIX_HELP, prefixOf } from './accounts.js'
 import { read, session } from './api.js'
 import { keepView, zoneWarning } from './books.js'
-import { addresses, byEffective, choices, dateInput, dayOf, midnight, periodState, statementLink,
-  timeSwitch, zoneOf, zoneSelect } from './calendar.js'
+import { addresses, byEffective, choices, dateInput, dayOf, knownOn, knownWarning, midnight,
+  periodState, statementLink, timeSwitch, typedFields, zoneOf, zoneSelect } from './calendar.js'
 import { balancesCsv, downloadBar } from './csv.js'
 import { badge, folded, heading, make, paged, part, section } from './dom.js'
 import { grouped, money } from './format.js'
@@ -40,27 +40,27 @@ function sumsByCurrency(point, signal) {
 /** The sums, the list and the file all show one seq, so they agree while payments go on.
  * @param {URLSearchParams} query @param {string} zone @param {AbortSignal} signal */
 async function financeReport(query, zone, signal) {
-  const [prefix, effective] = [query.get('prefix') || null, byEffective(query)]
+  const [prefix, effective] = [prefixOf(query.get('prefix')) || null, byEffective(query)]
   if (prefix && !ACCOUNT_PREFIX.test(prefix)) throw new Error(PREFIX_HELP)
   const date = query.get('date') || (effective ? dayOf(zone, 0) : '')
-  const known = effective ? query.get('known') : date
+  const known = effective ? knownOn(query) : date
   const before = effective ? midnight(date, zone, 1) : null
   const state = before && await periodState(before, zone)
   // A stale read may not know that an idle ledger has passed the time.
   const { seq, provisional } = await read('account.list',
     { limit: 1, at: known ? midnight(known, zone, 1) : null, ...date && { stale: null } })
   const point = { prefix, at: seq, ...before && { effective_before: before } }
-  const name = ['balances', prefix?.replaceAll(':', '-'), date, effective && 'effective']
+  const name = ['balances', prefix?.replaceAll(':', '-'), date, effective && 'effective',
+    effective && known && `known-${known}`]
   return [!effective ? provisional && make('p', 'alert warn',
     'This day has not ended, so these are the current balances.')
-    : known && !provisional ? make('p', 'alert warn', `Payments after ${known} are left out.`)
-      : state,
+    : known && !provisional ? knownWarning(known) : state,
   section(prefix ? `Sums of ${prefix}\u2026` : session.full ? 'Trial balance' : 'Sums',
     make('p', 'soft', `${date ? `At the end of ${date} in ${zone}` : 'Now'}, as of seq ${seq}.`,
       !session.full && ' Only the accounts that you can see count.'),
     sumsByCurrency(point, signal)),
   make('section', '', ...downloadBar(make('h2', '', 'Balances'), name, signal,
-    (progress) => balancesCsv(point, signal, progress)),
+    (progress) => balancesCsv(point, !date, signal, progress)),
   paged('account.list', point, signal, {
     heads: `Account|Normal side|${before ? '' : '>Held|'}=Balance`,
     empty: 'No account that you can see matches.',
@@ -77,9 +77,7 @@ function financeForm(query, address) {
   const [tz, isTrial] = [zoneSelect(zoneOf(query)), Boolean(period.value)]
   return make('form', { className: 'dates', onsubmit: (event) => {
     event.preventDefault()
-    const hash = address({ ...Object.fromEntries([prefix, group, period, date, known]
-      .map(({ id, value }) => [id, value.trim()])), tz: tz.value })
-    if (!hash.includes('plk1_')) location.hash = hash // an API key must not get into the address
+    location.hash = address(typedFields())
   } }, make('label', '', 'Id starts with', prefix),
   isTrial ? make('label', '', 'Month or year', period) : make('label', '', 'Date', date),
   isTrial && make('label', '', 'One line for', group), make('label', '', 'Time zone', tz),

@@ -4,8 +4,13 @@ import { read } from './api.js'
 
 /** The number of decimals of each currency. @type {Map<string | undefined, number>} */
 const scales = new Map()
-/** How far the list of currencies, which only grows, has been read. */
-const listed = { seq: 0, cursor: /** @type {string | null} */ (null) }
+/** The currencies that were read since `doubtScales`, and how far. Their list only grows. */
+const unlisted = () => ({ seq: 0, cursor: /** @type {string | null} */ (null), codes: new Set() })
+let listed = unlisted()
+
+/** Has each scale read again before its next use. After a restore or the restart of a development
+ * node, the same address serves another ledger. */
+export const doubtScales = () => { listed = unlisted() }
 
 /** Loads the scales that `money` needs for these payments. @param {Payment[]} payments */
 export const learnScales = (payments) => learnCurrencies(
@@ -14,12 +19,15 @@ export const learnScales = (payments) => learnCurrencies(
 
 /** @param {(string | undefined)[]} codes @param {number} seq at which they all exist */
 export async function learnCurrencies(codes, seq) {
-  if (codes.every((code) => !code || scales.has(code))) return
-  while (seq > listed.seq) {
+  const list = listed
+  while (seq > list.seq && codes.some((code) => code && !list.codes.has(code))) {
     const page = await read('currency.list',
-      { limit: 1000, cursor: listed.cursor, stale: null, min_seq: seq })
-    for (const { code, scale } of page.currencies) scales.set(code, scale)
-    Object.assign(listed, page.cursor ? { cursor: page.cursor } : { seq })
+      { limit: 1000, cursor: list.cursor, stale: null, min_seq: seq })
+    for (const { code, scale } of page.currencies) {
+      scales.set(code, scale)
+      list.codes.add(code)
+    }
+    Object.assign(list, page.cursor ? { cursor: page.cursor } : { seq })
   }
 }
 
@@ -64,13 +72,6 @@ export const limitText = (limit) => limit.max === undefined ? 'none'
 /** `counted(2, 'key')` is `'2 keys'`. @param {number} count @param {string} noun */
 export const counted = (count, noun) => `${grouped(count)} ${noun}${count === 1 ? '' : 's'}`
 
-/** The sum of the legs in each currency. @param {Payment['legs']} legs
- * @param {(leg: Payment['legs'][0], index: number) => bigint} amountOf */
-export const total = (legs, amountOf = (leg) => BigInt(leg.amount)) =>
-  [...new Set(legs.map((leg) => leg.currency))].map((currency) => money(legs.reduce(
-    (sum, leg, index) => leg.currency === currency ? sum + amountOf(leg, index) : sum, 0n),
-  { currency })).join(' + ')
-
 export const moment = (/** @type {string | null | undefined} */ time) =>
   time ? time.slice(0, 19).replace('T', ' ') : ''
 
@@ -88,16 +89,18 @@ export const bytes = (/** @type {number} */ count) =>
 export const capital = (/** @type {string} */ text) => text.charAt(0).toUpperCase() + text.slice(1)
 
 /** Why a payment was refused, with amounts in major units. @param {Payment} payment */
-export function reason({ error, total: exact }) {
+export function reason({ error, total: exact, hold_end: end }) {
   if (error?.data.recorded === false) {
     return `${error.message}. This is not final: the same payment may have posted since`
   }
+  if (end) return `the hold had ended: ${end}`
   if (!error || error.data.needed === undefined || error.data.available === undefined) {
     return error?.message ?? ''
   }
-  const { code, available, needed, rule, mandate, sweep } = error.data
-  const limit = rule ? ` (rule ${rule})` : mandate ? ` (mandate ${mandate})` : ''
-  const title = `${code.replaceAll('_', ' ')}${limit}`
+  const { code, available, needed, rule, mandate, account, sweep } = error.data
+  const cause = rule ? ` (rule ${rule})` : mandate ? ` (mandate ${mandate})`
+    : account && !sweep ? ` (account ${account})` : ''
+  const title = `${code.replaceAll('_', ' ')}${cause}`
   if (sweep && !exact) return `${title}: nothing was available to sweep`
   const what = sweep ? 'available in all sources' : code === 'insufficient_funds' ? 'available'
     : code === 'limit_exceeded' ? 'left of the limit'

@@ -1,7 +1,7 @@
 // The Payments page. The node applies the filters that it has an index for, and the page the rest.
 import { read, session } from './api.js'
 import { booksZone, loadBooks, zoneWarning } from './books.js'
-import { addresses, choices, dateInput, dayOf, midnight, zoned, zoneOf,
+import { addresses, choices, dateInput, dayOf, midnight, typedFields, zoned, zoneOf,
   zoneSelect } from './calendar.js'
 import { folded, heading, idText, make, paged, part, section } from './dom.js'
 import { capital, moment } from './format.js'
@@ -70,7 +70,8 @@ function fromEvents(filter, signal, empty) {
 function fromIndex(filter, index, signal, empty) {
   const { rowsOf, ...list } = journalList(filter, empty)
   return paged('payment.list', { ...index, limit: 4 * JOURNAL_ROWS }, signal,
-    { ...list, rows: ({ payments }) => rowsOf(payments.filter((one) => isMatch(filter, one))) })
+    { ...list, rows: ({ payments }) => rowsOf(payments
+      .filter((one) => one.status !== 'refused' && isMatch(filter, one))) })
 }
 
 /** @param {Filter} filter @param {AbortSignal} signal */
@@ -79,7 +80,7 @@ function journalLists(filter, signal) {
   const none = `No payment${session.full ? '' : ' that you can see'} matches.`
     + (account.endsWith(':') ? ` For all accounts with this prefix, enter ${account}*` : '')
   const about = (/** @type {string} */ text) => make('p', 'about', text)
-  if (reference && status !== 'refused') { // the index of references has no refused payments
+  if (reference && status !== 'refused') { // of refusals, the index has only those that waited
     return [about(`In the order of their references. ${LATEST_OWNER}`),
       fromIndex(filter, { reference_prefix: reference }, signal,
         status ? none : 'No accepted payment matches.'),
@@ -103,10 +104,9 @@ function journalForm(query, address) {
   const [fields, tz] = [[account, reference, status, sender, from, to], zoneSelect(zoneOf(query))]
   return make('form', { className: 'filters', onsubmit: (event) => {
     event.preventDefault()
-    const hash = address({ ...Object.fromEntries(fields.map(({ id, value }) => [id, value.trim()])),
-      tz: tz.value })
+    const hash = address(typedFields())
     if (hash === location.hash) session.dispatchEvent(new Event('changed'))
-    else if (!hash.includes('plk1_')) location.hash = hash // an API key must not get into it
+    else location.hash = hash
   } }, ...fields.map((one) => make('label', '', capital(one.id), one)),
   make('label', '', 'Time zone', tz),
   make('button', { id: 'apply', className: 'primary' }, 'Apply'))

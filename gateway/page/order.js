@@ -1,12 +1,13 @@
 // The page of one payment, with its order: the first payment, and all that refer to it.
 import { decisions } from './actions.js'
-import { codeOf, read } from './api.js'
+import { read } from './api.js'
 import { effectiveFact, loadBooks } from './books.js'
-import { facts, failure, heading, link, make, metadata, note, paged, part, section,
+import { facts, failure, heading, link, make, metadata, note, optionalSection, paged, part, section,
   table } from './dom.js'
-import { capital, learnScales, moment, money, reason, total } from './format.js'
-import { EFFECTS, PAYMENT_HEADS, amountOf, approvalsOf, isKnown, onlyExtends, passesThrough,
-  paymentRow, paymentRows, statusOf, stillHeld, titleOf } from './payments.js'
+import { capital, moment, money, reason } from './format.js'
+import { holdEnd, passesThrough, payersOf, stillHeld, total } from './legs.js'
+import { EFFECTS, PAYMENT_HEADS, amountOf, approvalsOf, chainOf, complete, isKnown, onlyExtends,
+  paymentRow, paymentRows, refusals, statusOf, titleOf } from './payments.js'
 import { reversals } from './refund.js'
 /** @import { Payment, Route } from './types.js' */
 
@@ -26,7 +27,7 @@ function outcome(payment) {
     case 'raised': return `${onlyExtends(payment) ? 'Extended' : 'Raised'} the hold at ${at}. `
       + `It was then due to expire at ${end}.`
     default: return payment.kind === 'release' ? `Released the hold at ${at}.`
-      : payment.kind === 'hold' ? `Held at ${at}, then ${payment.status}.`
+      : payment.kind === 'hold' ? `Held at ${at}. Then ${holdEnd(payment)}.`
         : `${capital(payment.status)} at ${at}.`
   }
 }
@@ -37,31 +38,19 @@ function headline(payment) {
     : !payment.kind ? 'paid' : isKnown(payment) ? EFFECTS[payment.kind] : payment.kind
   return !amountOf(payment) ? 'No amount' : make('span', '', capital(amountOf(payment)),
     make('span', 'what', ` ${what}`,
-      passesThrough(payment) && `, as the sum of ${payment.legs.length} legs`))
-}
-
-/** Follows `original` as far as the user can see: from a refund to its capture, and to the hold.
- * @param {Payment} payment */
-async function firstOf(payment) {
-  while (payment.original && payment.status !== 'refused') {
-    const earlier = await read('payment.get', { id: payment.original }).catch((error) => {
-      if (codeOf(error) !== 'not_found') throw error
-    })
-    if (!earlier) break
-    payment = earlier
-  }
-  return payment
+      passesThrough(payment.legs) && `, net of ${payment.legs.length} legs`))
 }
 
 /** What was held, captured and refunded. @param {Payment} first @param {Payment[]} captures
- * @param {boolean} complete whether these are all captures */
-function orderFigures({ kind, status, legs }, captures, complete) {
+ * @param {boolean} isWhole whether these are all captures */
+function orderFigures({ kind, status, legs }, captures, isWhole) {
   /** @param {'amount' | 'raised' | 'lowered' | 'captured' | 'excess' | 'refunded'} name
    * @param {Payment['legs']} of */
   const column = (name, of = legs) => of.map((leg) => BigInt(leg[name] ?? 0))
   /** @param {bigint[]} one @param {bigint[]} other */
   const plus = (one, other, sign = 1n) => one.map((amount, index) => amount + sign * other[index])
-  const sum = (/** @type {bigint[]} */ amounts) => total(legs, (_, index) => amounts[index])
+  const sum = (/** @type {bigint[]} */ amounts) =>
+    total(legs, (_, index) => amounts[index], payersOf(legs))
   if (kind !== 'hold') {
     return status === 'posted' && (!kind || kind === 'capture') && facts('figures', {
       Paid: total(legs), Refunded: sum(column('refunded')),
@@ -77,7 +66,7 @@ function orderFigures({ kind, status, legs }, captures, complete) {
     Captured: sum(captured), ...excess.some(Boolean) && { 'Beyond the hold': sum(excess) },
     [status === 'held' ? 'Still held' : 'Freed']:
       sum(plus(plus(held, excess), plus(captured, lowered), -1n)),
-    ...(counted || complete) && { Refunded: sum(refunded),
+    ...(counted || isWhole) && { Refunded: sum(refunded),
       Net: sum(plus(captured, refunded, -1n)) } })
 }
 
@@ -86,7 +75,7 @@ function orderFigures({ kind, status, legs }, captures, complete) {
 async function wholeOrder(payment, signal) {
   const followers = (/** @type {Payment} */ { id }) =>
     read('payment.list', { original: id, limit: ORDER_PAYMENTS_MAX })
-  const first = await firstOf(payment)
+  const first = (payment.original && (await chainOf(payment.original)).at(-1)) || payment
   const { payments, cursor } = await followers(first)
   const captures = payments.filter((one) => one.kind === 'capture' && one.status === 'posted')
   const wanted = captures.filter((one) => captures.length <= CAPTURES_MAX
@@ -101,30 +90,37 @@ async function wholeOrder(payment, signal) {
   /** @param {Payment} of @param {string | null} from */
   const list = (of, from) => paged('payment.list', { original: of.id, cursor: from }, signal, {
     heads: PAYMENT_HEADS, empty: 'None.', rows: (page) => paymentRows(page.payments, paymentRow) })
-  return [orderFigures(first, captures, cursor === null),
-    all.length > 1 ? grid : note('No captures, refunds or releases refer to this payment.'),
+  const [figures, ids] = [orderFigures(first, captures, cursor === null), all.map(({ id }) => id)]
+  return [figures, figures && passesThrough(first.legs) && make('p', 'about', 'These figures are '
+    + `those of ${payersOf(first.legs).join(', ')}. Legs that only pass money on do not count.`),
+    all.length > 1 ? grid : note('No captures, refunds or releases of this payment were accepted.'),
     isCut && note('Some refunds are not listed. Open a capture to see all of its refunds.'),
     cursor && section('Earlier payments of this order', list(first, cursor)),
     (isCut || cursor) && payment.kind === 'capture'
-      && section('Refunds of this capture', list(payment, null))]
+      && section('Refunds of this capture', list(payment, null)),
+    optionalSection('Refused requests for this order', refusals(signal,
+      { accounts: [first.legs[0].debit], from: first.seq, limit: 1000 },
+      (one) => ids.includes(one.original ?? '') && !ids.includes(one.id)))]
 }
 
 /** @param {Route} route */
 export async function paymentView({ id, signal }) {
   const payment = await read('payment.get', { id })
   const { legs, original, reference } = payment
-  await learnScales([payment])
+  await complete([payment])
   if (payment.effective_at) await loadBooks()
   const isUntried = payment.status === 'refused' && !payment.pending_seq
   const extras = /** @type {const} */ (
     ['asked', 'raised', 'lowered', 'captured', 'excess', 'refunded'])
     .filter((name) => !isUntried && legs.some((leg) => leg[name]))
-  // A total that could not be divided is recorded in the first leg, which would mislead.
-  const isUndivided = legs.length > 1 && payment.error?.data.param === 'amount'
-    && ['exceeds_original', 'original_differs', 'hold_ended'].includes(payment.error.data.code)
+  // A total that could not be divided is recorded in the first leg, and a refused release has the
+  // amounts of its hold. Both would mislead.
+  const hidesLegs = (isUntried && payment.kind === 'release') || (legs.length > 1
+    && payment.error?.data.param === 'amount'
+    && ['exceeds_original', 'original_differs', 'hold_ended'].includes(payment.error.data.code))
   const balance = (/** @type {string | undefined} */ amount, /** @type {object} */ leg) =>
-    money(amount, leg) || (!payment.error && make('span', 'soft', 'not visible'))
-  const isPending = payment.status === 'pending'
+    money(amount, leg) || make('span', 'soft', 'not visible')
+  const [isPending, isPosted] = [payment.status === 'pending', payment.status === 'posted']
   return [make('p', 'kind', titleOf(payment),
     reference && ' \u00b7 ', reference && make('bdi', '', reference)),
   heading(headline(payment), statusOf(payment), isPending ? (await decisions(signal))(payment)
@@ -132,10 +128,10 @@ export async function paymentView({ id, signal }) {
   make('p', '', outcome(payment)),
   payment.status !== 'refused' && payment.kind !== 'expiry' && (!isPending || original)
     && section('Order', part(() => wholeOrder(payment, signal))),
-  legs[0]?.debit && !isUndivided && section('Legs', table([
+  legs[0]?.debit && !hidesLegs && section('Legs', table([
     `From|To|=${isUntried ? 'Requested' : 'Amount'}`,
     ...extras.map((name) => name === 'asked' ? 'Ceiling' : capital(name)),
-    ...isUntried ? [] : ['Payer\u2019s balance after', 'Payee\u2019s balance after']].join('|>'),
+    ...isPosted ? ['Payer\u2019s balance after', 'Payee\u2019s balance after'] : []].join('|>'),
   legs.map((leg) => [link('account', leg.debit), link('account', leg.credit),
     (isUntried && leg.asked ? 'up to ' : '') + money(leg.amount, leg),
     ...extras.map((name) => money(leg[name] ?? (name === 'asked' ? undefined : '0'), leg)),

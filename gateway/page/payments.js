@@ -1,8 +1,10 @@
 // Lists of payments.
 import { decisions } from './actions.js'
+import { codeOf, read } from './api.js'
 import { effectiveLine, loadBooks } from './books.js'
 import { badge, link, make, paged } from './dom.js'
-import { capital, learnScales, moment, money, reason, total } from './format.js'
+import { capital, learnScales, moment, money, reason } from './format.js'
+import { holdEnd, isPartlyCaptured, movingLegs, passesThrough, stillHeld, total } from './legs.js'
 /** @import { Child, Payment } from './types.js' */
 
 export const PAYMENT_HEADS = 'Payment|Status|From|To|=Amount|>Time (UTC)'
@@ -24,7 +26,8 @@ export const isKnown = ({ kind }) => !kind || Object.hasOwn(EFFECTS, kind)
 /** A refusal that is not recorded leaves the id free. @param {Payment} one */
 export const statusOf = (one) => one.error?.data.recorded === false
   ? make('span', '', badge('aborted', 'warn'), make('small', '', 'may have posted since'))
-  : badge(onlyExtends(one) ? 'extended' : one.status, one.status)
+  : badge(onlyExtends(one) ? 'extended' : isPartlyCaptured(one) ? 'partly captured' : one.status,
+    one.status)
 
 /** Names a payment by its reference, and a capture or refund also by its order.
  * @param {Partial<Payment> & { id: string }} one */
@@ -37,11 +40,6 @@ export function paymentName(one) {
     ...reference ? [make('small', '', titleOf(one), ...origin)] : origin)
 }
 
-export const heldOf = (/** @type {Payment['legs'][0]} */ leg) => BigInt(leg.amount)
-  + BigInt(leg.raised ?? 0) + BigInt(leg.excess ?? 0) - BigInt(leg.captured ?? 0)
-  - BigInt(leg.lowered ?? 0)
-export const stillHeld = (/** @type {Payment} */ { legs }) => total(legs, heldOf)
-
 /** The amount of a payment. The legs of a sweep that was refused at once hold only ceilings, and a
  * refused request for all that is left has no amount. @param {Payment} payment */
 export function amountOf(payment) {
@@ -49,27 +47,24 @@ export function amountOf(payment) {
   if (onlyExtends(payment)) return ''
   if (exact) return money(exact, legs[0])
   if (status !== 'refused' || waited) return total(legs)
-  if (original && legs.every((leg) => leg.amount === '0')) {
+  if (payment.kind === 'release' || (original && legs.every((leg) => leg.amount === '0'))) {
     return payment.kind === 'raise' ? '' : 'All that was left'
   }
   return (legs.some((leg) => leg.asked) ? 'up to ' : '') + total(legs)
 }
 
-/** Money that passes through an account is in the sum twice. @param {Payment} payment */
-export const passesThrough = ({ legs }) => legs.some((leg) => leg.debit && leg.amount !== '0'
-  && legs.some((other) => other !== leg && other.credit === leg.debit && other.amount !== '0'))
-
 /** The amount, with a remark where it could be taken for something else. @param {Payment} one */
-const amountCell = (one) => make('span', '', amountOf(one), passesThrough(one)
-  && make('small', '', `sum of ${one.legs.length} legs`), one.kind === 'hold'
+const amountCell = (one) => make('span', '', amountOf(one), passesThrough(one.legs)
+  && make('small', '', `net of ${one.legs.length} legs`), one.kind === 'hold'
   && one.legs.some((leg) => leg.captured ?? leg.raised ?? leg.lowered)
   && make('small', '', 'originally held'))
 
 /** The first payer and payee, or those of the leg that was refused. @param {Payment} payment */
 function parties({ legs, error }) {
-  const leg = legs[Number(/^(?:legs|amounts)\[(\d+)/.exec(error?.data.param ?? '')?.[1] ?? 0)]
+  const [, atFault] = /^(?:legs|amounts)\[(\d+)/.exec(error?.data.param ?? '') ?? []
+  const leg = atFault ? legs[Number(atFault)] : movingLegs(legs)[0]
   return /** @type {const} */ (['debit', 'credit']).map((side) => {
-    const others = new Set(legs.map((one) => one[side])).size - 1
+    const others = new Set([leg, ...movingLegs(legs)].map((one) => one?.[side])).size - 1
     return leg?.[side] && make('span', '', link('account', leg[side]),
       others > 0 && make('span', 'soft', `\u00a0+${others}`))
   })
@@ -78,9 +73,42 @@ function parties({ legs, error }) {
 export const paymentRow = (/** @type {Payment} */ one) => [paymentName(one), statusOf(one),
   ...parties(one), amountCell(one), moment(one.time)]
 
+/** Follows `original` as far as the user can see: from a refund to its capture, and to the hold.
+ * @param {string} id @returns {Promise<Payment[]>} this payment, and then its originals */
+export async function chainOf(id) {
+  const chain = []
+  for (let next = /** @type {string | undefined} */ (id); next;) {
+    /** @type {Payment | null} */
+    const one = await read('payment.get', { id: next })
+      .catch((error) => codeOf(error) === 'not_found' ? null : Promise.reject(error))
+    if (one) chain.push(one)
+    next = one?.status === 'refused' ? undefined : one?.original
+  }
+  return chain
+}
+
+/** Refusals that `complete` has seen. @type {WeakSet<Payment>} */
+const completed = new WeakSet()
+
+/** Loads the scales, and adds what the node omits from a refusal: the reference of its order, and
+ * what became of a hold that had ended. @param {Payment[]} payments */
+export async function complete(payments) {
+  const refused = payments.filter((one) => one.error && !completed.has(one))
+  await learnScales(payments)
+  await Promise.all([...new Set(refused.flatMap((one) => one.original ?? []))].map(async (id) => {
+    const chain = await chainOf(id).catch(() => []) // the refusal is still worth showing
+    await learnScales(chain)
+    for (const one of refused.filter(({ original }) => original === id)) {
+      one.original_reference ??= chain.findLast(({ reference }) => reference)?.reference
+      if (one.error?.data.code === 'hold_ended' && chain[0]) one.hold_end = holdEnd(chain[0])
+      completed.add(one)
+    }
+  }))
+}
+
 /** @param {Payment[]} payments @param {(payment: Payment) => Child[]} row */
 export async function paymentRows(payments, row = paymentRow) {
-  await learnScales(payments)
+  await complete(payments)
   return payments.map(row)
 }
 
@@ -107,14 +135,13 @@ export const pending = (signal, party) => paged('payment.list', { status: 'pendi
         buttons?.(one)])
     } })
 
-/** A refused payment does not own its reference, so a search for a prefix has to scan.
- * @param {AbortSignal} signal @param {object} [filter] @param {string} [reference] */
-export const refusals = (signal, filter, reference) => paged('event.list', {
-  types: ['payment.refused'], order: 'newest', ...filter }, signal, {
-  heads: 'Payment|From|To|=Requested|Reason|>Time (UTC)',
-  empty: reference ? 'No refused payment has this reference.' : 'No payments were refused.',
-  rows: (page) => paymentRows(
-    page.events.filter((one) => !reference
-      || one.reference?.toLowerCase().startsWith(reference.toLowerCase())),
-    (one) => [paymentName(one), ...parties(one), amountCell(one),
-      make('span', 'wrap', reason(one)), moment(one.time)]) })
+/** The params of `event.list` for refusals. No index has their references or their originals. */
+export const REFUSALS = { types: ['payment.refused'], order: 'newest' }
+
+/** @param {AbortSignal} signal @param {object} [filter]
+ * @param {(refusal: Payment) => unknown} isWanted */
+export const refusals = (signal, filter, isWanted = () => true,
+  empty = 'No payments were refused.') => paged('event.list', { ...REFUSALS, ...filter }, signal, {
+  heads: 'Payment|From|To|=Requested|Reason|>Time (UTC)', empty,
+  rows: (page) => paymentRows(page.events.filter(isWanted), (one) => [paymentName(one),
+    ...parties(one), amountCell(one), make('span', 'wrap', reason(one)), moment(one.time)]) })

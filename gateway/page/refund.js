@@ -8,8 +8,9 @@
 import { actionButtons } from './actions.js'
 import { LINEARIZABLE, codeOf, read, write } from './api.js'
 import { make, table, update } from './dom.js'
-import { decimal, minorUnits, moment, money, reason, scaleOf, total } from './format.js'
-import { heldOf, stillHeld } from './payments.js'
+import { decimal, minorUnits, moment, money, reason, scaleOf } from './format.js'
+import { heldOf, holdEnd, passesThrough, payersOf, sideSum, stillHeld, total } from './legs.js'
+import { complete } from './payments.js'
 /** @import { Action } from './actions.js' */
 /** @import { Payment } from './types.js' */
 
@@ -20,8 +21,8 @@ const EARLIER_REFUNDS_SHOWN = 3
 /** Errors of a simulation after which an action is not offered. */
 const IMPOSSIBLE = ['not_allowed', 'payment_not_found', 'original_differs', 'exceeds_original',
   'hold_ended', 'not_supported_yet']
-/** Ids of a sequence that an unrelated payment has used. @type {Set<string>} */
-const foreignIds = new Set()
+/** Ids of a sequence that a refusal or an unrelated payment has used. @type {Set<string>} */
+const wastedIds = new Set()
 
 /** All but the last four digits of a version 8 UUID. Pages of different releases must agree on it,
  * so it must never change. Web Crypto is missing on plain HTTP, and nothing here is a secret.
@@ -56,7 +57,7 @@ const takenIds = (payment) => allPayments({ prefix: sequenceOf(orderIdOf(payment
 /** @param {Payment} payment @param {Payment[]} taken as it was when the dialog opened */
 function nextId(payment, taken) {
   const prefix = sequenceOf(orderIdOf(payment))
-  const used = new Set([...taken.map((one) => one.id), ...foreignIds])
+  const used = new Set([...taken.map((one) => one.id), ...wastedIds])
   const idAt = (/** @type {number} */ index) => prefix + index.toString(16).padStart(4, '0')
   let index = 0
   while (used.has(idAt(index))) index++
@@ -134,10 +135,15 @@ function divide(amount, left, inProportion) {
   return shares
 }
 
-/** The sum in each currency of the legs that the dialog offers.
- * @param {Payment['legs']} legs @param {boolean[]} offered @param {(bigint | string)[]} amounts */
-const offeredTotal = (legs, offered, amounts) => total(legs
-  .map((leg, index) => ({ ...leg, amount: `${amounts[index]}` })).filter((_, at) => offered[at]))
+/** The total of a refund. If the order passed money on, it also says who gets the refund.
+ * @param {Payment['legs']} legs of the order @param {(bigint | string)[]} amounts
+ * @param {boolean[]} [offered] the legs that count */
+function refundText(legs, amounts, offered) {
+  const parts = legs.map((leg, index) => ({ ...leg, amount: `${amounts[index]}` }))
+    .filter((_, index) => offered?.[index] ?? true)
+  const gainers = payersOf(parts).filter((id) => sideSum(parts, 'debit', id) > 0n).join(', ')
+  return total(parts) + (passesThrough(legs) && gainers ? ` (to ${gainers})` : '')
+}
 
 /** Names the money that stays with its payees, such as the other half of an exchange.
  * @param {Payment['legs']} legs @param {bigint[]} staying */
@@ -180,8 +186,8 @@ function refundForm(legs, left, warnings, allowed) {
         fields[index].value = amount ? decimal(amount, scaleOf(legs[index])) : ''
       })
       const values = amounts()
-      update(outcome, make('strong', '', `This refunds ${offeredTotal(legs, allowed, values)}`),
-        `, and leaves ${offeredTotal(legs, allowed, left.map((one, at) => one - values[at]))} `,
+      update(outcome, make('strong', '', `This refunds ${refundText(legs, values, allowed)}`),
+        `, and leaves ${refundText(legs, left.map((one, at) => one - values[at]), allowed)} `,
         allowed.every(Boolean) ? 'to refund.' : 'that you may refund.')
     } catch (error) {
       update(outcome, make('span', 'warn', /** @type {Error} */ (error).message))
@@ -211,7 +217,11 @@ const sendOnce = (params, payment, done) => write('payment.create', params).catc
   const settled = (/** @type {string} */ message, repeatable = false) =>
     Object.assign(new Error(message), { settled: true, repeatable })
   if (codeOf(error) !== 'idempotency_mismatch') {
-    throw !error.settled ? error : settled(`Refused: ${reason({ ...payment, error })}.`)
+    if (!error.settled) throw error
+    const refusal = { ...payment, original: payment.id, total: undefined, error }
+    await complete([refusal]).catch(() => {})
+    wastedIds.add(params.id)
+    throw settled(`Refused: ${reason(refusal)}.`, codeOf(error) !== 'hold_ended')
   }
   const isUnrelated = await read('payment.get', { id: params.id, ...LINEARIZABLE })
     .then((other) => !other.original, (cause) => codeOf(cause) === 'not_found')
@@ -219,7 +229,7 @@ const sendOnce = (params, payment, done) => write('payment.create', params).catc
     throw settled('This request was not executed, because another one for this payment came '
       + 'first. Close this dialog, and look at the payment again.')
   }
-  foreignIds.add(params.id)
+  wastedIds.add(params.id)
   throw settled(`Nothing was ${done}, because an unrelated payment has the id of this request. `
     + 'Press "Try again" to use the next id.', true)
 })
@@ -227,12 +237,13 @@ const sendOnce = (params, payment, done) => write('payment.create', params).catc
 /** @param {Awaited<ReturnType<typeof refundState>>} state @param {HTMLInputElement} checkbox */
 const earlierRefunds = ({ order, refunds, refunded, isCut }, checkbox) => make('div', 'alert warn',
   ...refunds.slice(0, EARLIER_REFUNDS_SHOWN).map(({ legs, status, time, by }) => make('p', '',
-    total(legs), status === 'pending' ? ' has been waiting for approval since' : ' was refunded at',
+    refundText(order.legs, legs.map((leg) => leg.amount)),
+    status === 'pending' ? ' has been waiting for approval since' : ' was refunded at',
     ` ${moment(time)} UTC${by ? `, sent by ${by}` : ''}.`)),
   isCut ? make('p', '', 'The order has too many captures to list all of its refunds.')
     : refunds.length > EARLIER_REFUNDS_SHOWN
       && make('p', '', `The order has ${refunds.length} refunds in all.`),
-  make('p', '', `${total(order.legs, (_, index) => refunded[index])} has been refunded in all.`),
+  make('p', '', `${refundText(order.legs, refunded)} has been refunded in all.`),
   make('label', '', checkbox, 'I want to make a further refund'))
 
 /** @param {Payment} payment @param {object} target names the payment in a request
@@ -273,7 +284,7 @@ function refund(payment, target, allowed) {
             + 'meantime. Close this dialog, and look at the payment again.')
         }
       }
-      return [make('p', '', make('strong', '', offeredTotal(payment.legs, allowed, mine)),
+      return [make('p', '', make('strong', '', refundText(payment.legs, mine, allowed)),
         ` is left to refund${scope}.`),
       stayingLegs(payment.legs, left.map((amount, index) => amount - mine[index])),
       needsTick && earlierRefunds(state, further), ...form.elements]
@@ -283,7 +294,7 @@ function refund(payment, target, allowed) {
       const params = request()
       await checkUnchanged(params.id)
       const { status, replayed } = await sendOnce(params, payment, 'refunded')
-      const amount = offeredTotal(payment.legs, allowed, params.amounts)
+      const amount = refundText(payment.legs, params.amounts, allowed)
       return status === 'pending' ? `The refund of ${amount} is waiting for approval.`
         : replayed ? `The refund of ${amount} was already made. It was paid only once.`
           : `Refunded ${amount}.`
@@ -298,7 +309,7 @@ function release(hold) {
     details: async () => {
       taken = await takenIds(hold)
       const now = await read('payment.get', { id: hold.id, ...LINEARIZABLE })
-      if (now.status !== 'held') throw new Error(`This hold has ended. It is ${now.status}.`)
+      if (now.status !== 'held') throw new Error(`This hold has ended: ${holdEnd(now)}.`)
       return [make('p', '', make('strong', '', stillHeld(now)), ' is still held. A release frees '
         + 'all of it for the payer, and ends the hold.'), table('From|To|=Still held',
         now.legs.map((leg) => [leg.debit, leg.credit, money(heldOf(leg), leg)]))]

@@ -1,14 +1,15 @@
 // Search by the prefix of an account id, a reference or a payment id.
-import { ACCOUNT_PREFIX, accounts, accountsWithSums } from './accounts.js'
+import { ACCOUNT_PREFIX, accounts, accountsWithSums, prefixOf } from './accounts.js'
 import { read, session } from './api.js'
-import { heading, make, note, paged, part, section } from './dom.js'
+import { heading, make, note, optionalSection, paged, part, section } from './dom.js'
 import { capital } from './format.js'
-import { LATEST_OWNER, PAYMENT_HEADS, paymentRows, refusals } from './payments.js'
-/** @import { Route } from './types.js' */
+import { LATEST_OWNER, PAYMENT_HEADS, REFUSALS, paymentRows, refusals } from './payments.js'
+/** @import { Payment, Route } from './types.js' */
 
 const CASE_PROBES_MAX = 200 // requests for the other spellings of one text
 const SPELLINGS_MAX = 4
 const NEAR_ROWS = 10
+const REFUSALS_PAGE = { limit: 1000 }
 const UUID_SHAPE = 'xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx'
 const ID_PREFIX_LENGTH_MIN = 4
 
@@ -61,10 +62,16 @@ async function spellings(text, probe, signal) {
   return tried.filter((_, index) => found[index].length > 0).slice(0, SPELLINGS_MAX)
 }
 
-/** @param {AbortSignal} signal @param {object} params @param {string} [idEnd] */
-const foundPayments = (signal, params, idEnd = '') => paged('payment.list', params, signal, {
-  heads: PAYMENT_HEADS, empty: 'No payment that you can see matches.',
-  rows: (page) => paymentRows(page.payments.filter((one) => one.id.endsWith(idEnd))) })
+/** @param {AbortSignal} signal @param {object} params
+ * @param {(payment: Payment) => boolean} isWanted */
+const foundPayments = (signal, params, isWanted = () => true,
+  empty = 'No payment that you can see matches.') => paged('payment.list', params, signal, {
+  heads: PAYMENT_HEADS, empty, rows: (page) => paymentRows(page.payments.filter(isWanted)) })
+
+/** Whether another payment with this reference was refused lately. @param {Payment} owner */
+const hasRefusedTwin = async ({ id, reference }) =>
+  (await read('event.list', { ...REFUSALS, ...REFUSALS_PAGE })).events
+    .some((one) => one.reference === reference && one.id !== id)
 
 /** @param {string} text @param {AbortSignal} signal */
 async function nearMatches(text, signal) {
@@ -83,23 +90,31 @@ export async function searchView({ query, signal }) {
   const [prefix, idEnd] = text.toLowerCase().split('\u2026') // lists shorten an id in this way
   const isId = prefix.length >= ID_PREFIX_LENGTH_MIN && !prefix.includes('x')
     && UUID_SHAPE.startsWith(prefix.replace(/[0-9a-f]/g, 'x'))
-  const [named, referenced, identified] = await Promise.all([accountProbe(text),
+  const [named, referenced, identified] = await Promise.all([accountProbe(prefixOf(text)),
     firstPayments({ reference_prefix: text }), isId ? firstPayments({ prefix }) : []])
   const matches = [...named.map((id) => id === text && `#account/${id}`),
     ...referenced?.map((one) => one.reference === text && `#payment/${one.id}`) ?? [false],
     ...identified?.map((one) => one.id === prefix && `#payment/${one.id}`) ?? [false]]
-  if (matches.length === 1 && matches[0]) {
+  if (matches.length === 1 && matches[0]
+    && !(referenced?.[0] && await hasRefusedTwin(referenced[0]))) {
     if (!signal.aborted) location.replace(matches[0])
     return []
   }
+  const lower = text.toLowerCase()
   return [make('p', 'kind', 'Search'), heading(make('bdi', '', text)),
-    named.length > 0 && section('Accounts', accountsWithSums(signal, text)),
+    optionalSection('Refused with this reference',
+      refusals(signal, REFUSALS_PAGE, (one) => one.reference?.toLowerCase() === lower)),
+    named.length > 0 && section('Accounts', accountsWithSums(signal, prefixOf(text))),
     referenced?.length !== 0 && section('Payments by reference', make('p', 'about', LATEST_OWNER),
-      foundPayments(signal, { reference_prefix: text })),
+      foundPayments(signal, { reference_prefix: text }, (one) => one.status !== 'refused',
+        'No accepted payment matches.')),
     identified?.length !== 0 && section('Payments by id',
-      foundPayments(signal, { prefix, ...idEnd && { limit: 1000 } }, idEnd)),
-    matches.length === 0
-      && note('No account, payment id or reference that you can see starts with this text.'),
+      foundPayments(signal, { prefix, ...idEnd && { limit: 1000 } },
+        (one) => one.id.endsWith(idEnd ?? ''))),
+    matches.length === 0 && note('No account, payment id or reference of an accepted payment that '
+      + 'you can see starts with this text.'),
     part(() => nearMatches(text, signal)),
-    matches.length === 0 && section('Refused payments', refusals(signal, { limit: 1000 }, text))]
+    optionalSection('Refused with a longer reference', refusals(signal, REFUSALS_PAGE,
+      ({ reference = '' }) => reference.length > text.length
+        && reference.toLowerCase().startsWith(lower)))]
 }

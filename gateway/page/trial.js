@@ -1,7 +1,8 @@
 // The trial balance of a month or year, line for line as `payledger trial-balance` makes it.
-import { ACCOUNT_PREFIX, PREFIX_HELP } from './accounts.js'
+import { ACCOUNT_PREFIX, PREFIX_HELP, prefixOf } from './accounts.js'
 import { read, session } from './api.js'
-import { addresses, byEffective, midnight, periodState, statementLink } from './calendar.js'
+import { addresses, byEffective, knownOn, knownWarning, midnight, periodState,
+  statementLink } from './calendar.js'
 import { CSV_LINES_MAX, cell, downloadBar } from './csv.js'
 import { badge, make, note, table } from './dom.js'
 import { decimal, grouped, money } from './format.js'
@@ -85,12 +86,13 @@ function trialRow(line, query, days) {
 
 /** @param {URLSearchParams} query @param {string} zone @param {AbortSignal} signal */
 export async function trialReport(query, zone, signal) {
-  const [period, prefix, group] = ['period', 'prefix', 'group'].map((name) => query.get(name) ?? '')
+  const [period, group] = ['period', 'group'].map((name) => query.get(name) ?? '')
+  const prefix = prefixOf(query.get('prefix'))
   const groups = group.split(/[\s,*]+/).filter(Boolean).sort((a, b) => b.length - a.length)
   if (![prefix, ...groups].every((one) => ACCOUNT_PREFIX.test(one))) throw new Error(PREFIX_HELP)
   const [days, effective] = [daysOf(period), byEffective(query)]
   const [from, before] = [midnight(days.from, zone), midnight(days.to, zone, 1)]
-  const known = effective && query.get('known')
+  const known = knownOn(query)
   const state = effective && await periodState(before, zone)
   const reach = (/** @type {string | null} */ at) =>
     read('account.list', { limit: 1, at, stale: null })
@@ -101,10 +103,10 @@ export async function trialReport(query, zone, signal) {
   const lines = await trialLines(ends.map((end) => ({ ...end, prefix: prefix || null })),
     (id) => lineName(id, prefix, groups), signal)
   const shown = lines.filter((line, index) => index < TRIAL_ROWS_MAX || !line.name)
-  const name = ['trial-balance', prefix.replaceAll(':', '-'), period, !effective && 'ledger-time']
+  const name = ['trial-balance', prefix.replaceAll(':', '-'), period, !effective && 'ledger-time',
+    known && `known-${known}`]
   return [!effective ? provisional && make('p', 'alert warn', 'This period has not ended.')
-    : known && !provisional ? make('p', 'alert warn', `Payments after ${known} are left out.`)
-      : state,
+    : known && !provisional ? knownWarning(known) : state,
   make('section', '',
     ...downloadBar(make('h2', '', 'Trial balance', prefix && ` of ${prefix}\u2026`), name, signal,
       async () => trialCsv(lines)),

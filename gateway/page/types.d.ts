@@ -6,7 +6,8 @@ type Wire<T> = T extends bigint ? string : T extends object ? { [K in keyof T]: 
 export type Account = Wire<t.Account>
 export type AccountUpdate = Wire<t.AccountUpdatedEvent>
 export type Identity = { user?: string, role: string, key_number?: number, may?: string[] }
-export type Payment = Wire<t.Payment>
+/** The console adds `hold_end` to a refusal with `hold_ended`. */
+export type Payment = Wire<t.Payment> & { hold_end?: string }
 export type Status = t.ClusterStatusResult
 export type Results = Wire<{
   'account.get': t.AccountGetResult

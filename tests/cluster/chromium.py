@@ -111,8 +111,11 @@ async def page(cluster, number=1, address=""):
 
         async def sees(*texts, within="view"):
             """Waits until an element shows all these texts, and returns its text."""
-            await until(f"{json.dumps(texts)}.every((one) => {TEXT.format(within)}.includes(one))")
-            return await evaluate(TEXT.format(within))
+            async def shown():
+                text = await evaluate(TEXT.format(within))
+                assert all(one in text for one in texts), repr(text)
+                return [text]
+            return (await wait_until(f"{texts} in #{within}", 20, shown))[0]
 
         async def go(address, *texts):
             await evaluate("new Promise((done) => { addEventListener('hashchange', () => done());"

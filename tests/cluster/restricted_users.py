@@ -24,9 +24,9 @@ async def logged_in(run, cluster, user, node=1):
     return client
 
 
-async def town(run, nodes=1):
+async def town(run, nodes=1, **options):
     """carol has 10.00 EUR. Gives the cluster, an administrator's client and hers."""
-    cluster = await run.started(nodes=nodes)
+    cluster = await run.started(nodes=nodes, **options)
     await (await run.client(cluster)).settled("user.create", user_params("ann", role="admin"))
     ann = await logged_in(run, cluster, "ann")
     await ann.call("access.set", {"closed": True})

@@ -171,7 +171,7 @@ async def the_console_shows_credit_and_changed_holds(run):
 
         await sees("Reduction of", "lowered", "Expiry of credit")
         await visit("account/carol", "Expiring credit 13.00 EUR", "2200-02-01 00:00:00",
-                    "Expiry of credit", "freed 2.00 EUR of which 2.00 EUR credit")
+                    "Expiry of credit", "0.00 EUR freed 2.00 EUR")
         await show.click("#tab-credit")
         await sees("gift shop:* customer:7 7.00 EUR 13.00 EUR 2200-02-01 00:00:00")
         await visit("account/gift", "Credit of carol for payments to shop:* until 2200-02-01",

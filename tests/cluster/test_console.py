@@ -136,6 +136,7 @@ async def each_key_is_shown_what_it_may_see(run):
             await show.go("#account/carol", "+10.00 EUR")
             await show("document.getElementById('logout').click()")
             assert await show("sessionStorage.length") == 0
+            await show("location.hash = '#account/carol'")
             assert "EUR" not in await show("document.getElementById('console').textContent")
 
         await show.enter("key", key_of("olga"))

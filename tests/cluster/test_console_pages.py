@@ -3,14 +3,13 @@ import asyncio
 import datetime
 import json
 import tempfile
-import types
 import zoneinfo
 
 from backups import prepared
 from chromium import page
 from client import leg, legs_payment, new_id, payment
 from cluster import wait_until
-from console_steps import BUTTONS, dialog_shows, fill, reload, switch_user, visit
+from console_steps import BUTTONS, dialog_shows, fill, page_of, reload, switch_user, visit
 from dev_node import Node
 from harness import case
 from import_files import imported, line, pay, restored
@@ -151,7 +150,7 @@ async def payments_are_filtered_and_amounts_say_what_they_are(run):
         await switch_user(show, "ann")
         await show.until(f"{NAMES} === " + json.dumps(
             f"approved through {MARKUP} empty a-sweep waits capture taken a-held a-paid {uid(1)}"))
-        await show.sees("taken\tcaptured", "0.07 EUR\noriginally held", "decided by ann")
+        await show.sees("taken\tpartly captured", "0.07 EUR\noriginally held", "decided by ann")
         for query, names in (
                 ("status=held", "a-held"), ("status=captured", "taken"),
                 ("status=pending", "waits"), ("status=held&account=bank", ""),
@@ -178,7 +177,7 @@ async def payments_are_filtered_and_amounts_say_what_they_are(run):
                 (4, "300.00 EUR requested", "was available in all sources, and 300.00 EUR was"),
                 (5, "Up to 8.00 EUR requested", "nothing was available to sweep"),
                 (6, "(rule cap): 0.02 EUR was left of the limit, and 0.03 EUR was needed"),
-                (7, "0.18 EUR paid, as the sum of 2 legs"), (2, "0.07 EUR originally held")):
+                (7, "0.09 EUR paid, net of 2 legs"), (2, "0.07 EUR originally held")):
             assert "600.00" not in await visit(show, f"#payment/{uid(number)}", *texts)
         assert "600.00" not in await visit(show, "#refused", "300.00 EUR", "up to 8.00 EUR")
         await switch_user(show, "carol")
@@ -189,7 +188,7 @@ async def payments_are_filtered_and_amounts_say_what_they_are(run):
         await an_aborted_item_is_not_called_refused(show, ann)
         await a_search_says_that_it_omits_earlier_owners(show, ann)
         await ann.refused("payment.create", payment("bank", "bank", 1, id=uid(9)), "same_account")
-        assert "sum of" not in await visit(show, f"#payment/{uid(9)}", "0.01 EUR requested")
+        assert "net of" not in await visit(show, f"#payment/{uid(9)}", "0.01 EUR requested")
 
 
 @case(180)
@@ -204,9 +203,7 @@ async def a_daily_limit_resets_on_an_idle_ledger(run):
                                 {"id": name, "currency": "EUR", "overdraft": "unlimited"})
             await node.call("rule.create", {"id": "daily", "debit": "bank", "currency": "EUR",
                                             "max": "500", "per": "day"})
-            served = types.SimpleNamespace(client_port=node.address.split(":")[1])
-            async with page(types.SimpleNamespace(nodes={1: served})) as show:
-                await show.screen(1366)
+            async with page_of(node) as show:
                 await show.sees("No money moved")  # the overview's reads would move the time on
                 for day, address in ((1, "#access"), (3, "#account/bank?tab=limits")):
                     await node.clock(f"2100-01-0{day}T12:00:00Z")

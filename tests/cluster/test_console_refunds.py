@@ -1,43 +1,10 @@
 """Refunds and releases in the console: who is offered them, what is left, and paying only once."""
 from chromium import page
 from client import leg, legs_payment, new_id, payment
-from console_steps import BUTTONS, act, dialog_shows, fill, reload, switch_user, visit
+from console_steps import (BUTTONS, act, confirm, confirm_stalled, dialog_shows, fill, open_refund,
+                           reload, switch_user, visit)
 from harness import case
 from restricted_users import logged_in, town, uid, user_params
-
-# The next payment.create waits in `stalled` until `resume` is called. With `true`, it is then
-# executed but its response is lost. With `'request'`, it does not arrive.
-STALL = """{ const real = fetch; window.stalled = null; window.fetch = async (path, options) => {
-  if (!/payment.create/.test(options.body)) return real(path, options)
-  window.fetch = real
-  window.stalled = JSON.parse(options.body).params
-  const isLost = await new Promise((done) => { window.resume = done })
-  const response = isLost === 'request' || await real(path, options)
-  if (isLost) throw new TypeError()
-  return response } }"""
-
-
-async def open_refund(show, left, amount=None, further=False):
-    await show.click("button[name=refund]")
-    await dialog_shows(show, f"{left} is left to refund")
-    if amount:
-        await fill(show, "amount", amount)
-    if further:
-        await show.click("#further")
-
-
-async def confirm_stalled(show):
-    await show(STALL)
-    await show.click("#confirm")
-    return await show.until("stalled")
-
-
-async def confirm(show, outcome):
-    """Confirms, and waits until the page has been read again."""
-    await show("window.old = document.querySelector('#view h1'); 0")
-    await show.click("#confirm")
-    await show.sees(outcome, within="notice")
-    await show.until("!old.isConnected")
 
 
 async def close_dialog(show):

@@ -243,7 +243,7 @@ async def finance_gets_sums_and_balances_in_a_time_zone(run):
         assert "wallet:*,EUR,0.00,-4321.00," in saved and saved == pay_tool(
             cluster, "trial-balance", "--month=2018-11", "--ledger-time", "--csv", "--tz", zone
         ).stdout, saved
-        for address, text in (("date=2200-01-01", "has not ended"), ("prefix=a*", "at most 64"),
+        for address, text in (("date=2200-01-01", "has not ended"), ("prefix=a*b", "at most 64"),
                               ("date=2017-01-01", "nothing to add up"), ("tz=Mars", "such as Eur")):
             await show.go(f"#finance?{address}", text)
 

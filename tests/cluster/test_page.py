@@ -65,8 +65,8 @@ async def it_finds_by_keyboard_alone(run):
         assert "123\u202f456\u202f789\u202f012\u202f345\u202f678\u202f901.23" in found, found
         assert await show("location.hash") == "#payment/" + posted["id"]
         assert await show("document.activeElement.tagName") == "H1"
-        await show.go("#refused", bob, "insufficient funds: 50.00")
-        await show.go(f"#account/{alice}?tab=refused", "insufficient funds: 123")
+        await show.go("#refused", bob, f"insufficient funds (account {bob}): 50.00")
+        await show.go(f"#account/{alice}?tab=refused", f"(account {alice}): 123")
         assert "out of date" not in await show("document.body.innerText")
         assert await show("document.querySelectorAll('tbody tr').length") == 1
         await show.go(f"#account/{alice}?tab=refused&to=2001-01-01", "No payments were refused")
@@ -99,16 +99,19 @@ async def refusals_are_found_and_stay(client, show, book, shop):
     await show.go("#overview", "order 9")
     assert await show("document.querySelectorAll('#newest a')[1].text") == poor, "the leg at fault"
     await show.enter("wanted", "order 9")
-    await show.sees("Refused payments", "insufficient funds: 0.00")
+    await show.sees("Refused with this reference", f"insufficient funds (account {poor}): 0.00")
     await show.enter("wanted", "order 10")
-    await show.sees("No account, payment id or reference", "No refused payment has this reference")
+    await show.sees("order 10", "No account, payment id or reference")
+    await show.until("!document.querySelector('.loading')")
+    assert "Refused" not in await show.sees()
     await show.go("#overview", "order 9", "Live")
     await show("document.querySelectorAll('#newest a')[1].focus()")
     await show.key("Tab", 9)
     await show.sees("Paused", within="feed")
     await client.refused("payment.create", payment(poor, shop, 1, reference="order 11"))
     await show("window.turns = 0; new PerformanceObserver((seen) => turns += seen.getEntries()"
-               ".filter((one) => one.name.endsWith('/readyz')).length).observe({type: 'resource'})")
+               ".filter((one) => one.name.endsWith('/metrics')).length)"
+               ".observe({type: 'resource'})")
     await show.until("turns >= 2")
     assert await show("document.activeElement.text") == shop
     await show("document.activeElement.blur()")
@@ -126,8 +129,8 @@ async def what_became_of_a_hold(client, show, book, shop):
                       {"id": capture, "capture": hold["id"], "amounts": ["4420", "0"]})
     await client.call("payment.create", {"id": new_id(), "refund": capture, "amount": "1234"})
     await client.call("payment.list", {"original": capture})  # the file has it from now on
-    found = await show.go(f"#payment/{hold['id']}", "then captured", "12.34 ", "Net")
-    assert found.count("44.20 ") == 3, found
+    found = await show.go(f"#payment/{hold['id']}", "was captured, and 45.85", "12.34 ", "Net")
+    assert found.count("44.20 ") == 4, found
     figures = "Held 90.05 Captured 44.20 Freed 45.85 Refunded 12.34 Net 31.86"
     for one in (hold["id"], capture):
         await show.go("#holds")

@@ -195,11 +195,13 @@ async def the_console_shows_credit_and_the_legs_that_stay(run):
         await ann.call(CREATE, one)
     await ann.call("account.list")
     async with page(cluster, address="#account/carol") as show:
+        await show.screen(1366)
         await switch_user(show, "ann")
-        await show.sees("\u22124.50 EUR", "3.00 EUR credit", "\u22122.00 EUR", "Forced hold",
-                        "Forced raise")
-        await visit(show, "#account/carol?tab=statement&order=newest&metadata=1", "4.50 EUR",
-                    "2.00 EUR credit", "<b>x</b>", str(2**64 + 1))
+        await show.sees("\u22121.50 EUR\t8.50 EUR\t\u22123.00 EUR", "\u22122.00 EUR",
+                        "Forced hold", "Forced raise")
+        await visit(show, "#account/carol?tab=statement&order=newest&metadata=1",
+                    "1.50 EUR\t\t8.50 EUR\t3.00 EUR", "10.00 EUR\t2.00 EUR",
+                    "<b>x</b>", str(2**64 + 1))
         assert await show.download("statement_carol.csv") == cluster.tool(
             "statement", "carol", "--csv", "--newest-first", "--with-expiring",
             "--node", f"127.0.0.1:{cluster.nodes[1].client_port}",
