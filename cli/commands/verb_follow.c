@@ -226,7 +226,7 @@ static void date_warn(struct console *console, const struct follow *follow)
 enum client_exit follow_run(struct console *console)
 {
     struct follow follow = {.has_money = false};
-    struct reply reply;
+    struct reply reply = {.result = NULL};
     enum client_exit end = follow_read(console, &follow);
     if (end == CLIENT_DONE) {
         end = follow_write(console, &follow);
@@ -242,6 +242,9 @@ enum client_exit follow_run(struct console *console)
     }
     console_id(console, &follow.id);
     end = console_call(console, "payment.create", &reply);
+    if (end == CLIENT_REFUSED && !console->json && text_equal(reply.code, TEXT("hold_ended"))) {
+        hold_end_print(console, &follow.original, console->errors);
+    }
     if (end != CLIENT_DONE || console_json(console, &reply)) {
         return end == CLIENT_DONE ? payment_end(console, reply.result) : end;
     }

@@ -15,6 +15,14 @@ struct shown {
     bool waiting; /* the list is of payments that wait for approval */
 };
 
+/* What `payment get` needs of its payment after the next call has replaced the response. */
+struct order {
+    struct uuid id;
+    struct captures captures;
+    int64_t seq;
+    char payer[ACCOUNT_ID_BYTES_MAX + 1]; /* of the first leg; empty if the payment was refused */
+};
+
 static i128 minor_of(const struct value *leg, const char *name)
 {
     i128 minor = 0;
@@ -100,6 +108,39 @@ enum client_exit payment_captures(struct console *console, const struct uuid *ho
     return captures->count > 0
                ? CLIENT_DONE
                : console_fail(console, "the node's response has no capture of %s", id);
+}
+
+void hold_end_print(struct console *console, const struct uuid *hold, FILE *out)
+{
+    char id[UUID_TEXT_BYTES];
+    struct reply reply;
+    enum call_end sent = CALL_REFUSED;
+    uuid_format(hold, id);
+    console_param(console, "id", text_of(id));
+    if (console_send(console, "payment.get", &sent, &reply) != CLIENT_DONE || sent != CALL_DONE ||
+        !payment_captured(reply.result)) {
+        return;
+    }
+    struct table table;
+    bool has_freed = false;
+    table_init(&table, "from|to|>held|currency|>captured|>freed");
+    for (const struct value *leg = value_first(member(reply.result, "legs")); leg != NULL;
+         leg = value_next(leg)) {
+        char amount[AMOUNT_TEXT_BYTES];
+        const uint8_t scale = list_leg_cells(console, &table, leg, minor_of(leg, "raised"));
+        const i128 freed = minor_of(leg, "amount") + minor_of(leg, "raised") +
+                           minor_of(leg, "excess") - minor_of(leg, "captured");
+        amount_format(minor_of(leg, "captured"), scale, amount);
+        table_string(&table, amount);
+        amount_format(freed, scale, amount);
+        table_string(&table, amount);
+        has_freed = has_freed || freed > 0;
+    }
+    if (has_freed) {
+        (void)fputs("only a part of the hold was captured:\n", out);
+        table_print(&table, out);
+    }
+    table_deinit(&table);
 }
 
 /* ---- payment get --------------------------------------------------------------------------- */
@@ -196,19 +237,15 @@ static enum client_exit followers_add(struct shown *shown, const struct uuid *or
 
 /* What followed it, newest first, with the refunds of what was captured: nothing where nothing
  * did. */
-static enum client_exit followers_print(struct shown *shown, const struct uuid *id, bool captured)
+static enum client_exit followers_print(struct shown *shown, const struct order *order)
 {
-    struct captures captures = {0};
     enum client_exit end = CLIENT_DONE;
     table_init(&shown->table, "then (UTC)|what|from|to|>amount|currency|id|reference");
-    if (captured) {
-        end = payment_captures(shown->console, id, &captures);
-    }
-    for (uint32_t i = 0; end == CLIENT_DONE && i < captures.count; i++) {
-        end = followers_add(shown, &captures.ids[i]);
+    for (uint32_t i = 0; end == CLIENT_DONE && i < order->captures.count; i++) {
+        end = followers_add(shown, &order->captures.ids[i]);
     }
     if (end == CLIENT_DONE) {
-        end = followers_add(shown, id);
+        end = followers_add(shown, &order->id);
     }
     if (end == CLIENT_DONE && shown->table.cells_count > shown->table.columns) {
         table_print(&shown->table, shown->console->out);
@@ -217,11 +254,105 @@ static enum client_exit followers_print(struct shown *shown, const struct uuid *
     return end;
 }
 
+/* A payment that waited for approval is among the followers, even if it was then refused. */
+static bool is_refusal_of(const struct order *order, const struct value *event)
+{
+    struct uuid original;
+    if (member(event, "pending_seq") != NULL ||
+        !uuid_parse(member_text(event, "original"), &original)) {
+        return false;
+    }
+    bool found = uuid_equal(&original, &order->id);
+    for (uint32_t i = 0; !found && i < order->captures.count; i++) {
+        found = uuid_equal(&original, &order->captures.ids[i]);
+    }
+    return found;
+}
+
+/* No index leads from a payment to its refusals, so this reads one page of the payer's. */
+static enum client_exit refusals_print(struct console *console, const struct order *order)
+{
+    struct reply reply;
+    struct json_writer writer = console_params(console);
+    json_raw(&writer, TEXT("\"types\":[\"payment.refused\"],\"order\":\"newest\""));
+    json_key(&writer, "accounts");
+    json_array_open(&writer);
+    json_string(&writer, order->payer);
+    json_array_close(&writer);
+    json_field_signed(&writer, "from", order->seq);
+    json_field_unsigned(&writer, "limit", LIST_ITEMS_MAX);
+    enum client_exit end = console_read_mode(console, &writer);
+    json_object_close(&writer);
+    end = end == CLIENT_DONE ? console_call(console, "event.list", &reply) : end;
+    if (end != CLIENT_DONE) {
+        return end;
+    }
+    struct table table;
+    table_init(&table, "refused (UTC)|what|error|id|reference");
+    for (const struct value *event = value_first(member(reply.result, "events")); event != NULL;
+         event = value_next(event)) {
+        if (is_refusal_of(order, event)) {
+            table_cell(&table, member_time(event, "time"));
+            table_cell(&table, member_text(event, "kind"));
+            table_cell(&table, member_text(member(member(event, "error"), "data"), "code"));
+            table_cell(&table, member_text(event, "id"));
+            table_cell(&table, member_text(event, "reference"));
+        }
+    }
+    if (table.cells_count > table.columns) {
+        table_print(&table, console->out);
+    }
+    table_deinit(&table);
+    if (member_text(reply.result, "cursor").size > 0) {
+        (void)fprintf(console->errors,
+                      "note: older refusals were not searched. To see them, run payledger events "
+                      "--type payment.refused --account %s --from %lld\n",
+                      order->payer, (long long)order->seq);
+    }
+    return CLIENT_DONE;
+}
+
+/* Prints all that needs further calls. */
+static enum client_exit order_print(struct shown *shown, const struct value *payment)
+{
+    struct console *console = shown->console;
+    struct order order = {.seq = member_integer(payment, "seq")};
+    struct uuid hold;
+    const struct value *error = member(payment, "error");
+    const struct text payer = member_text(value_first(member(payment, "legs")), "debit");
+    if (!uuid_parse(member_text(payment, "id"), &order.id)) {
+        return console_fail(console, "the node's response has no id");
+    }
+    if (error == NULL) {
+        (void)snprintf(order.payer, sizeof(order.payer), "%.*s", (int)payer.size, payer.data);
+    }
+    const bool has_ended =
+        text_equal(member_text(member(error, "data"), "code"), TEXT("hold_ended")) &&
+        uuid_parse(member_text(payment, "original"), &hold);
+    struct buffer metadata;
+    buffer_init(&metadata, METADATA_BYTES_MAX);
+    metadata_line(payment, false, &metadata);
+    enum client_exit end = payment_captured(payment)
+                               ? payment_captures(console, &order.id, &order.captures)
+                               : CLIENT_DONE;
+    end = end == CLIENT_DONE ? followers_print(shown, &order) : end;
+    /* The rest comes last, so that the lines which scripts read keep their places. */
+    if (end == CLIENT_DONE && metadata.size > 0) {
+        (void)fputs("metadata: ", console->out);
+        escape_json(console->out, text_in(&metadata));
+        (void)fputc('\n', console->out);
+    }
+    buffer_deinit(&metadata);
+    if (end == CLIENT_DONE && has_ended) {
+        hold_end_print(console, &hold, console->out);
+    }
+    return end == CLIENT_DONE && order.payer[0] != '\0' ? refusals_print(console, &order) : end;
+}
+
 enum client_exit payment_get_run(struct console *console)
 {
     struct shown shown = {.console = console};
     struct reply reply;
-    struct uuid id;
     enum client_exit end = console_currencies(console);
     end = end == CLIENT_DONE && !console->json ? books_read(console) : end;
     if (end == CLIENT_DONE) {
@@ -230,10 +361,6 @@ enum client_exit payment_get_run(struct console *console)
     if (end != CLIENT_DONE || console_json(console, &reply)) {
         return end;
     }
-    if (!uuid_parse(member_text(reply.result, "id"), &id)) {
-        return console_fail(console, "the node's response has no id");
-    }
-    const bool captured = payment_captured(reply.result);
     payment_print(&shown, reply.result);
     legs_print(&shown, reply.result);
     expiring_print(console, reply.result);
@@ -257,18 +384,7 @@ enum client_exit payment_get_run(struct console *console)
         char approvals[APPROVALS_TEXT_BYTES];
         (void)fprintf(console->out, "approvals: %s\n", approvals_text(reply.result, approvals));
     }
-    /* It comes last, so that the lines which scripts read keep their places. */
-    struct buffer metadata;
-    buffer_init(&metadata, METADATA_BYTES_MAX);
-    metadata_line(reply.result, false, &metadata);
-    end = followers_print(&shown, &id, captured);
-    if (end == CLIENT_DONE && metadata.size > 0) {
-        (void)fputs("metadata: ", console->out);
-        escape_json(console->out, text_in(&metadata));
-        (void)fputc('\n', console->out);
-    }
-    buffer_deinit(&metadata);
-    return end;
+    return order_print(&shown, reply.result);
 }
 
 /* ---- payment list -------------------------------------------------------------------------- */

@@ -150,6 +150,8 @@ void patterns_write(struct json_writer *writer, const char *name, const char *va
 enum client_exit payment_look(struct console *console, const char *name, struct reply *reply);
 /* Prints the payment's `expiring`, if it has one. The scale of its currency must be known. */
 void expiring_print(struct console *console, const struct value *payment);
+/* After hold_ended: prints what was captured and freed of each leg, if the hold had both. */
+void hold_end_print(struct console *console, const struct uuid *hold, FILE *out);
 /* Whether it is a hold of which something was captured. */
 bool payment_captured(const struct value *payment);
 

@@ -2,8 +2,10 @@
 import json
 
 from chromium import page
+from client import payment
 from cluster import wait_until
 from command_line import pay_tool, town
+from dev_node import december, follow
 from exit_statuses import DONE, REFUSED, USAGE
 from harness import case
 from restricted_users import uid
@@ -180,3 +182,26 @@ async def the_console_shows_credit_and_changed_holds(run):
                     "Still held 7.00 EUR", "Expiring credit afterwards 11.00 EUR")
         await visit(f"payment/{uid(2)}", "Lowered the hold at")
         await visit(f"payment/{uid(3)}", "Beyond the hold 1.50 EUR", "Freed 0.00 EUR")
+
+
+@case(60)
+async def refusals_are_found_from_their_order_and_say_what_became_of_a_hold(run):
+    def rows(text):
+        return [line.split() for line in text.splitlines()]
+    async with december(run) as node:
+        hold, other = (payment("bank", "shop", 5000, hold_seconds=600) for _ in range(2))
+        capture = follow("capture", hold, amount="1000", keep=True)
+        await node.pay(hold, other, capture, payment("shop", "ann", 900))
+        await node.clock("2101-01-01T00:00:00Z")
+        split = ["bank", "shop", "50.00", "EUR", "10.00", "40.00"]
+        assert rows(node.tool("release", hold["id"], "--id", uid(1), status=1).stderr)[-1] == split
+        assert rows(node.tool("payment", "get", uid(1)).stdout)[-1] == split
+        assert "part" not in node.tool("release", other["id"], status=1).stderr
+        node.tool("refund-all", capture["id"], "--id", uid(2), status=1)
+        done = node.tool("payment", "get", hold["id"])
+        assert [row[1:] for row in rows(done.stdout)[-3:]] == [
+            ["(UTC)", "what", "error", "id", "reference"], ["refund", "insufficient_funds", uid(2)],
+            ["release", "hold_ended", uid(1)]] and done.stderr == "", done
+        await node.call("payment.batch", {"mode": "independent", "items": [
+            payment("bank", "nobody", 1) for _ in range(1000)]})
+        assert "older refusals were not searched" in node.tool("payment", "get", hold["id"]).stderr
