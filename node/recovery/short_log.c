@@ -353,7 +353,7 @@ static uint64_t wait_ms(const struct node *node)
     const struct short_log *state = node->short_log;
     const uint64_t seconds = MUTANT("peer-wait-short")     ? 55
                              : MUTANT("peer-wait-long")    ? 65
-                             : MUTANT("endless-wait-ends") ? RAFT_PEER_WAIT_SECONDS
+                             : MUTANT("endless-wait-ends") ? 60
                                                            : node->config->peer_wait_seconds;
     if (state->is_torn || state->awaits_copy ||
         (state->stop == LAST_STOP_MACHINE && seconds == 0)) {

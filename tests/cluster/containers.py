@@ -5,6 +5,7 @@ import itertools
 import os
 import signal
 import subprocess
+import uuid
 from pathlib import Path
 
 from cluster import STABLE_LEADER, patient
@@ -104,6 +105,20 @@ class Engine(contextlib.ExitStack):
         return execute(["nsenter", f"-t{self.first_process(number)}", "-m", "-n", "-p", "--root",
                         f"--setuid={USER}", f"--setgid={USER}", *args],
                        env={**ENVIRONMENT, **container["env"]})
+
+    def rebooted(self, container):
+        """The container on another machine, or after a restart of its own."""
+        boot_id = self.dir / f"boot{next(self.numbers)}"
+        boot_id.write_text(f"{uuid.uuid4()}\n")
+        mount = (boot_id, "/proc/sys/kernel/random/boot_id", True)
+        return {**container, "mounts": [*container["mounts"], mount]}
+
+    async def kill(self, *numbers):
+        for number in numbers:
+            self.cluster.nodes[number].expected_end = True
+            os.kill(self.first_process(number), signal.SIGKILL)
+        for number in numbers:
+            await self.cluster.wait_exit(number, 10)
 
     async def stop(self, number):
         os.kill(self.first_process(number), signal.SIGTERM)

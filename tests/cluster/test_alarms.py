@@ -15,6 +15,7 @@ from cluster import wait_until
 from harness import TREE, Skip, case, require_program
 from lmdb_pages import crc32c
 from preload import preloaded
+from waits import reboot, reported_wait
 
 REAL_TIMEOUTS = True
 
@@ -159,6 +160,21 @@ async def a_full_disk_rings(run):
     cluster.start()
     await wait_until("the problem", 30, lambda: has_problem(cluster, 1, "disk_low"))
     rings(run, "PayledgerProblem", [{}, await scrape(cluster)])
+
+
+@case(90)
+async def the_wait_after_a_power_cut_rings(run):
+    require_program("promtool", "prometheus")
+    cluster = await run.started(nodes=3)
+    await Book.make(await run.client(cluster, await cluster.wait_leader()))
+    well = await scrape(cluster)
+    cluster.kill(1, 2, 3)
+    reboot(cluster, 1, 2)
+    cluster.start(1, 2)
+    waiting = await reported_wait(cluster, 1, "vote_withheld", 3)
+    stopped = await scrape(cluster)
+    assert stopped["payledger_awaited_node", f'job="payledger",instance="{waiting}"'] == 3
+    rings(run, "PayledgerWaits", [well, stopped])
 
 
 async def has_problem(cluster, number, code):

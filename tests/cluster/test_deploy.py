@@ -14,6 +14,7 @@ from client import payment
 from cluster import DATA_STATUS, wait_until
 from containers import USER, Engine, execute
 from harness import TREE, case
+from runbooks import section
 from state_transfer import SMALL_LOG
 
 DEPLOY = Path(TREE, "deploy")
@@ -32,6 +33,22 @@ def first_payment(payledger):
     payledger("account", "open", "bank", "EUR", "--normal", "debit", "--overdraft", "unlimited")
     payledger("account", "open", "shop", "EUR")
     assert "posted: bank to shop" in payledger("pay", "bank", "shop", "19.99 EUR")
+
+
+def manual_command(link, prefix):
+    """The rest of the section's one command that begins with the prefix."""
+    rest, = re.findall(rf"^ *{prefix} (.*)$", section(f"containers.md#{link}"), re.M)
+    return rest.split()
+
+
+async def waits_for_node_3(payledger):
+    """Status must name the wait without a leader, and give it no end."""
+    async def look():
+        first = payledger("status", "--timeout", "500", status=1).splitlines()[0]
+        assert first.startswith("Payments have stopped. Node 1 must wait until node 3"), first
+        return first
+    first = await wait_until("the wait", 40, look, 0.3)
+    assert "proceed --without 3` on node 1" in first and "by itself" not in first, first
 
 
 def copy_by_file(volume):
@@ -115,6 +132,37 @@ async def compose_pays_and_replaces_a_volume(run):
         await whole(payledger)
         await compose.stop(1)
         assert "20.00" in payledger("pay", "bank", "shop", "0.01 EUR", node=3)
+
+
+@case(120)
+async def compose_goes_on_without_a_node_after_a_power_cut(run):
+    with Compose(run) as compose:
+        for name in compose.order("init"):
+            compose.run(compose.container(name), network=["unshare", "--net"])
+        compose.up(*NODES)
+
+        def payledger(*args, status=0):
+            return execute([*compose.networks[1][0], run.binary("payledger"), "--node",
+                            "127.0.0.1:2346", "--ca", compose.dir / "pki/ca.pem", *args], status,
+                           env={"HOME": compose.dir, "PATH": os.environ["PATH"]})
+
+        async def closed():
+            return payledger("access", "close")
+        await wait_until("the first key", 20, closed)
+        await whole(payledger)
+        first_payment(payledger)
+
+        await compose.kill(*NODES)
+        del compose.names["node3"]
+        for number in (1, 2):
+            compose.start(number, compose.rebooted(compose.container(f"node{number}")))
+        compose.publish({f"node{number}": compose.networks[number][1] for number in (1, 2)})
+        await waits_for_node_3(payledger)
+        command = manual_command("go-on-without-a-compose-node", "docker compose exec node1")
+        assert "go on without node 3" in compose.inside(1, *command)
+        assert "20.00" in payledger("pay", "bank", "shop", "0.01 EUR")
+        compose.up(3)
+        await whole(payledger)
 
 
 def backup_pod(number):
@@ -297,6 +345,50 @@ async def kubernetes_pays_moves_and_replaces_a_volume(run):
         kube.name_pods()
         await whole(forwarded)
         assert "20.00" in forwarded("pay", "bank", "shop", "0.01 EUR")
+
+
+@case(120)
+async def kubernetes_needs_an_operator_only_for_a_killed_pod_that_moves(run):
+    with Kubernetes(run) as kube:
+        for number in NODES:
+            kube.job(number, "format")
+            kube.start(number, kube.pod(number))
+        kube.name_pods()
+        await kube.passes("readinessProbe", *NODES)
+
+        def forwarded(*args, status=0):
+            return execute([*kube.networks[1][0], run.binary("payledger"), "--node",
+                            "127.0.0.1:2346", "--ca", kube.dir / "pki/ca.pem", *args], status,
+                           env={"HOME": kube.dir, "PATH": os.environ["PATH"]})
+        forwarded("access", "close")
+        first_payment(forwarded)
+
+        await kube.kill(*NODES)
+        for number in (1, 2):
+            kube.start(number, kube.pod(number), kube.networks[number])
+        await kube.passes("readinessProbe", 1, 2)
+        assert "20.00" in forwarded("pay", "bank", "shop", "0.01 EUR")
+
+        forwarded("cluster", "lead", "1")
+        await kube.kill(1)
+        kube.start(1, kube.rebooted(kube.pod(1)))
+        kube.name_pods()
+        await waits_for_node_3(forwarded)
+        word, = manual_command("go-on-without-a-pod", r"kubectl logs payledger-1 \| grep")
+
+        async def logged():
+            return re.search(f"{word}.*proceed --without 3", kube.cluster.log_text(1))
+        await wait_until("the wait in the log", 20, logged)
+        # Kubernetes must not restart a waiting pod, and sends it no clients.
+        assert all(kube.probe(number, "livenessProbe") and not kube.probe(number, "readinessProbe")
+                   for number in (1, 2))
+        command = manual_command("go-on-without-a-pod", "kubectl exec payledger-1 --")
+        assert "go on without node 3" in kube.exec(1, kube.pod(1), *command)
+        await kube.passes("readinessProbe", 1, 2)
+        assert "20.01" in forwarded("pay", "bank", "shop", "0.01 EUR")
+        kube.start(3, kube.pod(3))
+        kube.name_pods()
+        await whole(forwarded)
 
 
 @case()

@@ -14,7 +14,7 @@ REAL_TIMEOUTS = True
 
 async def node_1_misses_the_shrink(run):
     """Returns the stopped cluster's ledger, and node 2's file from before the shrink."""
-    ledger = await Ledger.start(run, nodes=5, raft="peer_wait_seconds = 0")
+    ledger = await Ledger.start(run, nodes=5)
     cluster = ledger.cluster
     await cluster.lead(2)
     before = await committed(cluster, 2)
@@ -72,7 +72,7 @@ async def a_corrupt_log_resumes_beside_outdated_voters(run):
 
 @case(150)
 async def the_last_node_goes_on_after_it_lost_the_shrink(run):
-    ledger = await Ledger.start(run, raft="peer_wait_seconds = 0")
+    ledger = await Ledger.start(run)
     cluster = ledger.cluster
     await cluster.lead(1)
     before = await committed(cluster, 1)

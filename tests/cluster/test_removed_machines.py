@@ -17,7 +17,7 @@ REAL_TIMEOUTS = True
 
 async def node_1_waits_beside_removed_machines(run):
     """Node 2 has a corrupt log, and node 3 is absent."""
-    ledger = await Ledger.start(run, nodes=5, raft="peer_wait_seconds = 0")
+    ledger = await Ledger.start(run, nodes=5)
     cluster = ledger.cluster
     await cluster.lead(3)
     old = cluster.write_config(path=cluster.config + ".old")

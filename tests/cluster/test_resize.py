@@ -314,7 +314,7 @@ async def a_quorum_pays_although_one_node_missed_the_shrink(run):
 
 @case(120)
 async def a_node_that_missed_the_shrink_does_not_wait_for_removed_nodes(run):
-    ledger = await Ledger.start(run, nodes=5, raft="peer_wait_seconds = 0")
+    ledger = await Ledger.start(run, nodes=5)
     cluster = ledger.cluster
     await cluster.lead(1)
     cluster.kill(2)
@@ -336,8 +336,7 @@ async def a_node_that_missed_the_shrink_does_not_wait_for_removed_nodes(run):
 async def fetches_with_outdated_voters(run):
     """Node 1 misses the change from 1, 2, 3 to 1, 4, 5. It elects node 4 while node 5 is absent,
     and restarts for a state transfer before its log has the new voters."""
-    ledger = await Ledger.start(
-        run, raft="peer_wait_seconds = 0  snapshot_seconds = 1  snapshot_trailing = 1")
+    ledger = await Ledger.start(run, raft="snapshot_seconds = 1  snapshot_trailing = 1")
     cluster = ledger.cluster
     await cluster.lead(2)
     cluster.kill(1)

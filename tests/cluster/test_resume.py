@@ -15,13 +15,12 @@ from waits import proceed, reported_wait
 
 REAL_TIMEOUTS = True
 
-NO_END = "peer_wait_seconds = 0"
 FIRST_SEQ_AT = 16  # in an entry
 
 
 async def log_damaged_beside_an_absent_node(run, damage, nodes=3):
     """Node 1 leads a bare quorum, and node 2 has crashed with a fault in its last payment."""
-    ledger = await Ledger.start(run, nodes=nodes, raft=NO_END)
+    ledger = await Ledger.start(run, nodes=nodes)
     cluster = ledger.cluster
     await cluster.lead(1)
     await ledger.stop(*range(3, 3 + nodes // 2), 2)
@@ -110,7 +109,7 @@ async def a_corrupt_log_waits_for_the_operator_if_the_leader_restarted(run):
 
 async def crashed_before_the_first_ledger_commit(run):
     """Node 1 leads, node 3 is absent, and node 2 has crashed with an empty ledger file."""
-    cluster = run.cluster(raft=NO_END)
+    cluster = run.cluster()
     cluster.format()
     cluster.start(2)
     ledger = Ledger(run, cluster, None, None)
@@ -335,7 +334,7 @@ async def resumes_without_its_writes(ledger, empty_file):
 
 @case(120)
 async def a_new_voter_that_dropped_all_its_writes_resumes(run):
-    ledger = await Ledger.start(run, raft=NO_END)
+    ledger = await Ledger.start(run)
     cluster = ledger.cluster
     await cluster.lead(1)
     cluster.kill(2)
@@ -351,7 +350,7 @@ async def a_new_voter_that_dropped_all_its_writes_resumes(run):
 
 @case(120)
 async def a_new_voter_resumes_in_a_cluster_that_never_had_an_election(run):
-    ledger = await Ledger.start(run, nodes=1, raft=NO_END)
+    ledger = await Ledger.start(run, nodes=1)
     cluster = ledger.cluster
     add_nodes(cluster, 2, 3)
     for number in (2, 3):

@@ -6,14 +6,13 @@ from surroundings import Pod, Systemd
 
 REAL_TIMEOUTS = True
 
-NO_END = "peer_wait_seconds = 0"
 WARNING = "cannot read the boot id"
 
 
 async def crash_beside_an_absent_node(run, surroundings):
     """Only the boot id shows that the machine kept running, and so that no write was lost."""
     run.surroundings = surroundings
-    ledger = await Ledger.start(run, raft=NO_END)
+    ledger = await Ledger.start(run)
     cluster = ledger.cluster
     await cluster.lead(1)
     cluster.kill(3)

@@ -20,12 +20,11 @@ from waits import proceed, reboot, reported_wait
 
 REAL_TIMEOUTS = True
 
-NO_END = "peer_wait_seconds = 0"
 GOES_ON = "going on without node"
 MAY_END = "After a power cut, the wait may end by itself, with the same risk"
 
 
-async def last_write_dropped(run, raft):
+async def last_write_dropped(run, raft=""):
     """All nodes have crashed, and only node 1's log has the last payment. Node 2 has lost it
     without a trace, and node 3 never had it. Returns the ledger and that payment's id."""
     ledger = await Ledger.start(run, raft=raft)
@@ -53,7 +52,7 @@ async def last_write_dropped(run, raft):
 
 @case(90)
 async def a_connected_node_with_the_payment_is_not_passed_over(run):
-    ledger, _ = await last_write_dropped(run, "")
+    ledger, _ = await last_write_dropped(run)
     cluster = ledger.cluster
     # Node 1 is slow to stand for election, so the other two get the first chance.
     patient = cluster.write_config(
@@ -68,7 +67,7 @@ async def a_connected_node_with_the_payment_is_not_passed_over(run):
 
 @case(120)
 async def the_wait_after_a_power_cut_outlasts_restarts(run):
-    ledger, _ = await last_write_dropped(run, NO_END)
+    ledger, _ = await last_write_dropped(run)
     cluster = ledger.cluster
     reboot(cluster, 2)
     cluster.start(2, 3)
@@ -78,6 +77,8 @@ async def the_wait_after_a_power_cut_outlasts_restarts(run):
     cluster.start(2)
     assert await reported_wait(cluster, 2, "vote_withheld", 1) == 2
     assert MAY_END not in (await cluster.status(2))["summary"]
+    await ledger.logged(2, "vote_withheld: node 2 must wait until node 1 returns: start node 1, or "
+                        "run `payledgerd proceed --without 1` on node 2 and risk losing payments\n")
     cluster.start(1)
     await ledger.check()
     assert GOES_ON not in cluster.log_text(2)
@@ -85,7 +86,7 @@ async def the_wait_after_a_power_cut_outlasts_restarts(run):
 
 @case(120)
 async def one_command_goes_on_and_the_lost_payment_is_logged(run):
-    ledger, lost = await last_write_dropped(run, NO_END)
+    ledger, lost = await last_write_dropped(run)
     cluster = ledger.cluster
     reboot(cluster, 2, 3)
     cluster.start(2, 3)
@@ -99,6 +100,30 @@ async def one_command_goes_on_and_the_lost_payment_is_logged(run):
     cluster.start(1)
     await ledger.check()
     await ledger.logged(1, f"payments={lost}")
+
+
+@case(90)
+async def a_power_cut_from_which_all_return_needs_no_operator(run):
+    ledger, _ = await last_write_dropped(run)
+    cluster = ledger.cluster
+    reboot(cluster, 1, 2, 3)
+    cluster.start(2, 3)
+    await reported_wait(cluster, 2, "vote_withheld", 1)
+    assert MAY_END not in (await cluster.status(2))["summary"]
+    cluster.start(1)
+    await ledger.check()
+    assert not any(GOES_ON in cluster.log_text(number) for number in cluster.nodes)
+
+
+@case(60)
+async def a_restart_within_the_same_boot_needs_no_operator(run):
+    ledger = await Ledger.start(run)
+    cluster = ledger.cluster
+    cluster.kill(3)
+    await ledger.pay()
+    cluster.kill(1, 2)
+    cluster.start(1, 2)
+    await ledger.check()
 
 
 @case(90)
@@ -136,7 +161,7 @@ async def status_says_that_the_wait_after_a_power_cut_may_end(run):
 
 @case(60)
 async def a_clean_stop_needs_no_wait(run):
-    ledger = await Ledger.start(run, raft=NO_END)
+    ledger = await Ledger.start(run)
     await ledger.stop()
     reboot(ledger.cluster, 2, 3)
     ledger.cluster.start(2, 3)
@@ -146,7 +171,7 @@ async def a_clean_stop_needs_no_wait(run):
 
 @case(90)
 async def four_of_five_pay_with_two_torn_logs(run):
-    ledger = await Ledger.start(run, nodes=5, raft=NO_END)
+    ledger = await Ledger.start(run, nodes=5)
     cluster = ledger.cluster
     cluster.kill(*cluster.nodes)
     reboot(cluster, *cluster.nodes)
@@ -157,7 +182,7 @@ async def four_of_five_pay_with_two_torn_logs(run):
 
 
 async def pays_beside_a_lost_log(run, lose):
-    ledger = await Ledger.start(run, raft=NO_END)
+    ledger = await Ledger.start(run)
     cluster = ledger.cluster
     await cluster.lead(1)
     await ledger.pay()
@@ -238,7 +263,7 @@ async def a_copy_on_the_last_release_is_awaited_too(run):
 
 @case(90)
 async def the_operator_can_go_on_without_a_copy(run):
-    ledger = await Ledger.start(run, raft=NO_END)
+    ledger = await Ledger.start(run)
     cluster = ledger.cluster
     cluster.kill(1, 2, 3)
     reboot(cluster, 2, 3)
@@ -269,7 +294,7 @@ async def one_command_goes_on_beside_two_copies(run):
 
 @case(90)
 async def a_restricted_node_without_a_quorum_names_its_wait_and_accepts_proceed(run):
-    ledger = await Ledger.start(run, raft=NO_END)
+    ledger = await Ledger.start(run)
     cluster = ledger.cluster
     cluster.kill(1, 2, 3)
     reboot(cluster, 1, 2, 3)

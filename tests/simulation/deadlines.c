@@ -19,7 +19,6 @@ static struct process *begin_with_defaults(void)
         struct config *config = &processes[i].config;
         config->heartbeat_ms = RAFT_HEARTBEAT_MS;
         config->election_timeout_ms = RAFT_ELECTION_TIMEOUT_MS;
-        config->peer_wait_seconds = RAFT_PEER_WAIT_SECONDS;
         config->request_timeout_ms = REQUEST_TIMEOUT_MS;
     }
     pay_for(begin_without_snapshots(), 2);
@@ -108,15 +107,15 @@ void deadlines_peer_wait(struct dice *dice)
     leader_restart(DEATH_KILL);
     pause_require("the wait after a kill", ALL, 1600, 1600 + START_AND_ELECTION_MS);
     leader_restart(DEATH_POWER);
-    pause_require("the wait after a power cut", ALL, 60000, 60000 + START_AND_ELECTION_MS);
-    for (uint32_t i = 0; i < processes_count; i++) {
-        processes[i].config.peer_wait_seconds = 0;
-    }
-    leader_restart(DEATH_POWER);
     pass(180 * SECONDS);
     if (process_leader() != NULL) {
         world_fail("deadline: the wait ends although peer_wait_seconds is 0");
     }
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].config.peer_wait_seconds = 60;
+    }
+    leader_restart(DEATH_POWER);
+    pause_require("the wait after a power cut", ALL, 60000, 60000 + START_AND_ELECTION_MS);
     for (uint32_t i = 0; i < processes_count; i++) {
         revive(&processes[i]);
     }

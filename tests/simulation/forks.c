@@ -353,7 +353,6 @@ void forks_split_torn(struct dice *dice)
             if (process == sides.fresh || dice_chance(dice, 50)) {
                 tails_tear(process);
             }
-            process->config.peer_wait_seconds = 0;
             revive(process);
         }
     }

@@ -58,7 +58,6 @@ void forks_old_boots_first(struct dice *dice)
     kill_one(fresh);
     disk_cut(&leader->disk, written);
     leader->rotten = true;
-    leader->config.peer_wait_seconds = 0;
     leader->dials_old = lagging->dials_old = true;
     revive(leader);
     revive(lagging);

@@ -225,7 +225,7 @@ static const char *const HELP =
     "                   torn-during-copy, return-during-copy, dead-machine, peer-wait,\n"
     "                   cut-off-reads, request-timeout, fast-clocks, stale-witness,\n"
     "                   split-corrupt, split-new-disk, split-lagging, older-point-shrunk,\n"
-    "                   outvoted-leader (with --stale-rows)\n"
+    "                   late-holder, outvoted-leader (with --stale-rows)\n"
     "  --joins          disks are replaced as well, and two nodes leave and return\n"
     "  --mandates       an agent pays as well, while mandates and rules come and go\n"
     "  --cards          clients also use expiring credit, force, lower and limit changes\n"

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "node/datadir/proceed_request.h"
+#include "node/datadir/run_marker.h"
 #include "node/recovery/recovery.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/stale.h"
@@ -32,15 +33,24 @@ static bool may_hold_the_only_copy(void)
     return missing + 1 > processes_count / 2;
 }
 
+/* A process that restarts within the same boot must end its wait without an operator. */
+static bool may_have_lost_writes(struct process *process)
+{
+    const int dir_fd = datadir_fd(process->node->dir);
+    process_current = process; /* for its boot id */
+    const enum last_stop stop = run_marker_read(dir_fd);
+    process_current = NULL;
+    return stop == LAST_STOP_MACHINE || faccessat(dir_fd, "raft/torn-tail", F_OK, 0) == 0;
+}
+
 /* Returns the node that this one rightly waits for, or 0. */
-static uint32_t absent_of(const struct process *process)
+static uint32_t absent_of(struct process *process)
 {
     const struct node *node = process->node;
     const uint64_t awaited = metric_get(&node->metrics, METRIC_AWAITED_NODE);
     const uint64_t deciding = metric_get(&node->metrics, METRIC_DECIDING_NODE);
-    const bool has_no_end = process->config.peer_wait_seconds == 0 ||
-                            faccessat(datadir_fd(node->dir), "raft/torn-tail", F_OK, 0) == 0;
-    const uint64_t id = awaited != 0 ? (has_no_end && may_hold_the_only_copy() ? awaited : 0)
+    const bool may_wait = awaited != 0 && may_hold_the_only_copy() && may_have_lost_writes(process);
+    const uint64_t id = awaited != 0                            ? (may_wait ? awaited : 0)
                         : deciding != 0 && stale_has_diverged() ? deciding
                                                                 : 0;
     return id != 0 && processes[id - 1].held ? (uint32_t)id : 0;
@@ -58,7 +68,7 @@ static void command_end(void)
 }
 
 /* Runs the command once some node has waited for PATIENCE_S. */
-static void look(uint32_t (*awaited_of)(const struct process *process))
+static void look(uint32_t (*awaited_of)(struct process *process))
 {
     command_end();
     for (uint32_t i = 0; i < processes_count && command.absent == 0; i++) {
@@ -85,7 +95,7 @@ void operator_look(void)
     look(absent_of);
 }
 
-static uint32_t held_awaited_by(const struct process *process)
+static uint32_t held_awaited_by(struct process *process)
 {
     const uint64_t id = metric_get(&process->node->metrics, METRIC_AWAITED_NODE);
     return id != 0 && processes[id - 1].held ? (uint32_t)id : 0;
@@ -100,7 +110,7 @@ bool operator_sees_through(const struct process *away, uint64_t limit_s)
         bool is_named = false;
         bool loses_nothing = false;
         for (uint32_t i = 0; i < processes_count; i++) {
-            const struct process *process = &processes[i];
+            struct process *process = &processes[i];
             if (process_serves(process)) {
                 is_named = is_named || held_awaited_by(process) != 0;
                 loses_nothing =

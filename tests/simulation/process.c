@@ -553,7 +553,6 @@ static void config_make(struct process *process, const char *root, uint32_t coun
     process->config.map_bytes = MAP_BYTES;
     process->config.heartbeat_ms = 50;
     process->config.election_timeout_ms = 400;
-    process->config.peer_wait_seconds = 3;
     process->config.request_timeout_ms = 2000;
     process->config.disk_reserve_bytes = 4096;
     process->config.copy_hold_bytes = 256 * 1024;

@@ -38,7 +38,7 @@ void resizes_unheard_promotion(struct dice *dice)
     only_among(ALL & ~bit(fresh));
     pass(dice_between(dice, 50, 300) * MILLISECONDS);
     kill_one(leader);
-    kill_one(third);
+    process_end(third, DEATH_KILL); /* after a power cut, it would wait for the leader */
     wire_heal();
     revive(third);
     pay_one(leader_of(ALL & ~bit(leader)));
@@ -79,7 +79,6 @@ void resizes_lost_removal(struct dice *dice)
     const raft_index written = ledger_written(faulty->node->ledger).index;
     for (uint32_t i = 0; i < processes_count; i++) {
         kill_one(&processes[i]);
-        processes[i].config.peer_wait_seconds = 0;
     }
     leader->disk.hangs = false;
     disk_cut(&leader->disk, stored);

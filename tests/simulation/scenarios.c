@@ -24,7 +24,8 @@ enum { ROUNDS = 12 };
 /*
  * Raft paper, figure 8: an entry of an old term reaches a majority only under a later leader, which
  * then ends; another one, with an entry of a term between, takes over. If the first was applied
- * because replicas were counted, two nodes have applied different entries.
+ * because replicas were counted, two nodes have applied different entries. Only processes end:
+ * after a power cut, three of five nodes would wait for a fourth.
  */
 static void figure8(struct dice *dice)
 {
@@ -36,7 +37,7 @@ static void figure8(struct dice *dice)
         only_among(bit(first) | bit(companion));
         (void)clients_pay(first);
         pass(dice_between(dice, 5, 60) * MILLISECONDS);
-        kill_one(first);
+        process_end(first, DEATH_KILL);
 
         uint32_t rest = all & ~(bit(first) | bit(companion));
         only_among(rest);
@@ -44,7 +45,7 @@ static void figure8(struct dice *dice)
         only_among(bit(second));
         (void)clients_pay(second);
         pass(dice_between(dice, 5, 60) * MILLISECONDS);
-        kill_one(second);
+        process_end(second, DEATH_KILL);
 
         revive(first);
         struct process *witness = other_than(bit(first) | bit(companion) | bit(second));
@@ -52,7 +53,7 @@ static void figure8(struct dice *dice)
         only_among(group);
         struct process *third = leader_of(group);
         pass(dice_between(dice, 0, 40) * MILLISECONDS);
-        kill_one(third);
+        process_end(third, DEATH_KILL);
 
         revive(second);
         only_among(all & ~bit(third));
@@ -127,7 +128,7 @@ static void gone_and_fetching(struct dice *dice)
     struct process *gone = begin();
     struct process *fetcher = other_than(bit(gone));
     struct process *third = other_than(bit(gone) | bit(fetcher));
-    kill_one(fetcher);
+    process_end(fetcher, DEATH_KILL); /* after a power cut, it would wait for the one that goes */
     fetcher->held = true;
     for (uint32_t i = 0; i < 30; i++) {
         (void)clients_pay(gone);
@@ -206,8 +207,10 @@ struct old_disk {
 
 static struct old_disk old_disk_begin(struct dice *dice, enum backup_way way, bool applied)
 {
-    /* After an unclean stop, the restricted vote alone would protect the payments. */
-    void (*const stop)(struct process * process) = dice_chance(dice, 75) ? stop_cleanly : kill_one;
+    /* After a power cut, the restricted vote alone would protect the payments. Beside restored
+     * files, that wait needs an operator. */
+    void (*const stop)(struct process * process) =
+        dice_chance(dice, 75) || way == BACKUP_FILES ? stop_cleanly : kill_one;
     /* The leader stays: in its term nobody has voted since, only payments are forgotten. */
     struct old_disk story = {.knows = begin()};
     story.away = other_than(bit(story.knows));
@@ -251,7 +254,7 @@ static void old_disk_end(const struct old_disk *story, const char *what)
 static void old_copy(struct dice *dice)
 {
     const struct old_disk story = old_disk_begin(dice, BACKUP_FILES, false);
-    kill_one(story.knows);
+    process_end(story.knows, DEATH_KILL);
     story.knows->held = true;
     revive(story.back);
     revive(story.away);
@@ -389,6 +392,7 @@ static const struct scenario {
                  {"old-and-away", 3, old_and_away},
                  {"torn-tail", 3, short_logs_torn_tail},
                  {"lost-promotion", 3, short_logs_lost_promotion},
+                 {"late-holder", 3, short_logs_late_holder},
                  {"cut-off-holder", 5, short_logs_cut_off_holder},
                  {"unheard-leader", 3, short_logs_unheard_leader},
                  {"unsent-promotion", 3, resizes_unsent_promotion},

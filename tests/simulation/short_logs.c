@@ -103,13 +103,41 @@ void short_logs_lost_promotion(struct dice *dice)
     kill_one(leader);
     kill_one(fresh);
     disk_cut(&leader->disk, written >= promotion ? written : promotion - 1);
-    leader->config.peer_wait_seconds = 0;
     set_group(ALL & ~bit(fresh), true);
     pass(dice_between(dice, 3, 6) * SECONDS);
     if (process_leader() != NULL) {
         world_fail("scenario: node %u helped to elect a leader after a lost promotion", leader->id);
     }
     set_group(ALL, true);
+    pay_for(leader_of(ALL), 2);
+}
+
+/*
+ * One of three nodes is down. The other two lose power, and one of them drops its last payment. The
+ * node with the only copy returns 75 s after the others, and no operator helps.
+ */
+void short_logs_late_holder(struct dice *dice)
+{
+    struct process *leader = begin_without_snapshots();
+    struct process *follower = other_than(bit(leader));
+    struct process *faulty = dice_chance(dice, 50) ? leader : follower;
+    struct process *holder = faulty == leader ? follower : leader;
+    set_group(ALL & ~(bit(leader) | bit(follower)), false);
+    uint64_t written = 0;
+    do {
+        pay_one(leader);
+        written = ledger_written(faulty->node->ledger).index;
+    } while (oracle_figures().last_index <= written);
+    kill_one(faulty);
+    kill_one(holder);
+    disk_cut(&faulty->disk, written);
+    faulty->rotten = true;
+    set_group(ALL & ~bit(holder), true);
+    pass(75 * SECONDS);
+    if (metric_get(&faulty->node->metrics, METRIC_AWAITED_NODE) != holder->id) {
+        world_fail("scenario: node %u does not wait for node %u", faulty->id, holder->id);
+    }
+    revive(holder);
     pay_for(leader_of(ALL), 2);
 }
 

@@ -6,6 +6,7 @@
 
 void short_logs_torn_tail(struct dice *dice);
 void short_logs_lost_promotion(struct dice *dice);
+void short_logs_late_holder(struct dice *dice);
 void short_logs_cut_off_holder(struct dice *dice);
 void short_logs_unheard_leader(struct dice *dice);
 

@@ -42,9 +42,6 @@ static struct process *faulty;
 void tails_begin(void)
 {
     begun = true;
-    for (uint32_t i = 0; i < processes_count; i++) {
-        processes[i].config.peer_wait_seconds = 0; /* so that no loss is allowed */
-    }
 }
 
 bool tails_begun(void)
