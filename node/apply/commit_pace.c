@@ -10,7 +10,8 @@ uint64_t commit_pace_due_ns(const struct commit_pace *pace, bool list_waits)
     uint64_t period_ns = pace->took_ns * COMMIT_REST_TIMES;
     period_ns = period_ns < longest_ns ? period_ns : longest_ns;
     period_ns = period_ns > shortest_ns ? period_ns : shortest_ns;
-    const uint64_t rest_ns = pace->delayed_payments ? pace->took_ns * COMMIT_EARLY_REST_TIMES : 0;
+    const bool rests = pace->delayed_payments && pace->atomic_ns < pace->took_ns;
+    const uint64_t rest_ns = rests ? pace->took_ns * COMMIT_EARLY_REST_TIMES : 0;
     return pace->ended_ns + (list_waits && rest_ns < period_ns ? rest_ns : period_ns);
 }
 

@@ -1,7 +1,9 @@
 /*
  * When the ledger thread commits to LMDB. Commits are periodic, but a waiting list brings the next
  * one forward. After a commit that delayed payments, lists cannot do so for COMMIT_EARLY_REST_TIMES
- * its duration. Readers thus take at most about 5 % of the thread's time from payments.
+ * its duration. Readers thus take at most about 5 % of the thread's time from payments. That pause
+ * ends early once slow atomic batches have taken as long to verify as the commit took. They take at
+ * least as long again to apply, so readers then get at most a third.
  *
  * A request that arrives during a commit waits for the flush. Under light load, commits are
  * therefore postponed until the load pauses, for at most COMMIT_PERIOD_MS_MAX.
@@ -21,7 +23,8 @@ enum {
 struct commit_pace {
     uint64_t ended_ns;
     uint64_t took_ns;
-    bool delayed_payments; /* and no slow atomic batch has taken the thread since */
+    bool delayed_payments;
+    uint64_t atomic_ns; /* that the leader has spent since then on verifying slow atomic batches */
     uint64_t first_applied_ns, last_applied_ns; /* of the entries since then; 0: none */
 };
 

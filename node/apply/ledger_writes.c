@@ -39,9 +39,7 @@ struct ledger_entry *ledger_writes_verify(struct ledger_thread *thread, int64_t 
         if (effort.has_extra_cost || is_slow) {
             contention_extend(thread, now_ns, FAIR_AFTER_COSTLY_MS);
         }
-        if (effort.has_atomic && is_slow) { /* writes have had their share since the last commit */
-            thread->pace.delayed_payments = false;
-        }
+        thread->pace.atomic_ns += effort.has_atomic && is_slow ? now_ns - begun_ns : 0;
     }
     return entry;
 }

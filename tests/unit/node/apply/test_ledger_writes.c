@@ -215,11 +215,12 @@ static void plain_batches_keep_their_pipeline_on_a_slow_machine(void **state)
     finish(*state);
 }
 
-/* The last commit took half a second and delayed payments. Does a list get the next one at once? */
-static bool list_gets_commit(struct node_rig *rig, uint64_t slow_ms)
+/* The last commit took so long, and delayed payments. Does a list get the next one at once? */
+static bool list_gets_commit(struct node_rig *rig, uint64_t commit_ms, uint64_t slow_ms)
 {
-    rig->node.ledger_thread->pace = (struct commit_pace){
-        .ended_ns = rig->now_ns, .took_ns = 500 * UINT64_C(1000000), .delayed_payments = true};
+    rig->node.ledger_thread->pace = (struct commit_pace){.ended_ns = rig->now_ns,
+                                                         .took_ns = commit_ms * UINT64_C(1000000),
+                                                         .delayed_payments = true};
     (void)in_flight_after_two(rig, REQUEST_ATOMIC, slow_ms);
     oldest_entry_apply(rig, 1);
     struct call *list = calls[calls_count++] = node_rig_read(rig);
@@ -235,12 +236,17 @@ static bool list_gets_commit(struct node_rig *rig, uint64_t slow_ms)
 
 static void a_list_gets_its_commit_at_once_after_a_slow_atomic_batch(void **state)
 {
-    assert_true(list_gets_commit(*state, 51));
+    assert_true(list_gets_commit(*state, 100, 100));
+}
+
+static void a_list_still_waits_if_the_commit_was_slower_than_the_batch(void **state)
+{
+    assert_false(list_gets_commit(*state, 500, 51));
 }
 
 static void a_list_still_waits_after_quick_atomic_batches(void **state)
 {
-    assert_false(list_gets_commit(*state, 49));
+    assert_false(list_gets_commit(*state, 500, 49));
 }
 
 static void extra_cost_makes_large_requests_wait_for_a_while(void **state)
@@ -358,6 +364,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(plain_batches_keep_their_pipeline_on_a_slow_machine,
                                         node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(a_list_gets_its_commit_at_once_after_a_slow_atomic_batch,
+                                        node_rig_set_up, node_rig_tear_down),
+        cmocka_unit_test_setup_teardown(a_list_still_waits_if_the_commit_was_slower_than_the_batch,
                                         node_rig_set_up, node_rig_tear_down),
         cmocka_unit_test_setup_teardown(a_list_still_waits_after_quick_atomic_batches,
                                         node_rig_set_up, node_rig_tear_down),
