@@ -48,7 +48,7 @@ static bool separates(uint32_t character)
            character == 0x2029 || plain_form_is_blank(character);
 }
 
-static bool is_trimmed_ascii(struct text text)
+bool plain_form_is_ascii(struct text text)
 {
     uint8_t others = 0;
     for (size_t i = 0; i < text.size; i++) { /* no early exit, so that it is vectorized */
@@ -60,7 +60,7 @@ static bool is_trimmed_ascii(struct text text)
 
 struct text plain_form(struct text text, char room[PLAIN_FORM_ROOM])
 {
-    if (is_trimmed_ascii(text) || text.size > NORMAL_FORM_BYTES_MAX || !json_utf8_valid(text)) {
+    if (plain_form_is_ascii(text) || text.size > NORMAL_FORM_BYTES_MAX || !json_utf8_valid(text)) {
         return text;
     }
     char kept[NORMAL_FORM_BYTES_MAX];

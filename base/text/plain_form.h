@@ -20,6 +20,9 @@ enum { PLAIN_FORM_ROOM = 3 * NORMAL_FORM_BYTES_MAX };
  */
 struct text plain_form(struct text text, char room[PLAIN_FORM_ROOM]);
 
+/* Printable ASCII without outer spaces is its own plain form, which then takes no time to find. */
+bool plain_form_is_ascii(struct text text);
+
 /* Unicode's Default_Ignorable_Code_Point, without the bidirectional controls. */
 bool plain_form_is_hidden(uint32_t character);
 

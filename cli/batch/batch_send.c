@@ -270,6 +270,9 @@ static enum client_exit chunk_ask(struct batch_run *run, struct chunk *chunk)
         end = run_call(run, "payment.batch", &reply);
     }
     if (end != CALL_DONE) {
+        run->is_too_large = run->atomic && end == CALL_REFUSED &&
+                            (text_equal(reply.code, TEXT("batch_too_large")) ||
+                             text_equal(reply.code, TEXT("too_many_items")));
         return call_fail(run, end, &reply, chunk_end(run, chunk, end == CALL_UNKNOWN));
     }
     const struct value *result = value_first(member(reply.result, "results"));
@@ -549,9 +552,8 @@ enum client_exit batch_send(struct batch_run *run)
         chunk.count = chunk_write(run, run->done, run->items_max);
         assert(chunk.count > 0);
         if (run->atomic && chunk.count < items_count) {
-            return console_fail(run->console,
-                                "%u payments do not fit one atomic request (at most %d)",
-                                items_count, BATCH_ITEMS_MAX);
+            run->is_too_large = true;
+            return console_fail(run->console, BATCH_BEYOND_REQUEST, items_count, BATCH_ITEMS_MAX);
         }
         progress_show(&run->progress, run->done);
         chunk.deadline_ms = clock_monotonic_ms(clock_system()) + run->console->options.timeout_ms;

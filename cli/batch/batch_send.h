@@ -49,6 +49,8 @@ struct batch_outcome {
     size_t error_size;
 };
 
+#define BATCH_BEYOND_REQUEST "%u payments do not fit one atomic request (at most %d, and 4 MiB)"
+
 struct batch_run {
     /* set by the caller */
     struct console *console;
@@ -60,6 +62,7 @@ struct batch_run {
     struct batch_outcome *outcomes;
     struct buffer errors; /* JSON of the errors */
     uint32_t done;        /* items before this one have an outcome */
+    bool is_too_large;    /* for one atomic batch, so the same command would fail again */
     /* private */
     int64_t begin_seq; /* what is not after it was there before this run */
     struct buffer item;

@@ -298,6 +298,7 @@ static enum client_exit verdict_print(struct dry_batch *dry)
         counts[LINE_REFUSED] += counts[LINE_ACCEPTED];
         counts[LINE_ACCEPTED] = 0;
     }
+    const bool all_in_doubt = dry->run->atomic && !certain && counts[LINE_ACCEPTED] > 0;
     if (console->json) {
         (void)fputs("{\"results\":[", console->out);
         escape_json(console->out, (struct text){(const char *)dry->json.data, dry->json.size});
@@ -310,9 +311,9 @@ static enum client_exit verdict_print(struct dry_batch *dry)
             table_print(&dry->table, console->out);
         }
         (void)fprintf(console->out,
-                      "dry run: %u would be accepted, %u accepted before, %u pending, %u refused\n",
-                      counts[LINE_ACCEPTED], counts[LINE_ACCEPTED_BEFORE], counts[LINE_PENDING],
-                      counts[LINE_REFUSED]);
+                      "dry run: %u %s be accepted, %u accepted before, %u pending, %u refused\n",
+                      counts[LINE_ACCEPTED], all_in_doubt ? "might" : "would",
+                      counts[LINE_ACCEPTED_BEFORE], counts[LINE_PENDING], counts[LINE_REFUSED]);
     }
     (void)fflush(console->out);
     if (dry->forbidden > 0) {
@@ -335,8 +336,7 @@ enum client_exit dry_run_batch(const struct batch_run *run)
 {
     const uint32_t count = run->file->items_count;
     if (run->atomic && count > BATCH_ITEMS_MAX) {
-        return console_fail(run->console, "%u payments do not fit one atomic request (at most %d)",
-                            count, BATCH_ITEMS_MAX);
+        return console_fail(run->console, BATCH_BEYOND_REQUEST, count, BATCH_ITEMS_MAX);
     }
     struct dry_batch dry = {.run = run,
                             .fates = calloc(count, sizeof(*dry.fates)),

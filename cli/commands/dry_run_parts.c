@@ -9,6 +9,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* An atomic file within these sizes fits one batch (docs/reference/limits.md#atomic-batches). */
+enum {
+    LINE_BYTES = 48, /* in a log entry; its id in a request has fewer */
+    LEG_BYTES = 16,
+    STEPS_SURE = 30000, /* lines and legs */
+    ODD_REFERENCE_STEPS = 2,
+    NARROW_LEGS = 5,
+    SLOW_LEG_STEPS = 9,     /* of a wider line that has a date or is a hold */
+    LIMITS_SURE = 3,        /* rules and mandates; each further one counts for every leg, */
+    LIMIT_LEGS_SURE = 10000 /* up to so many */
+};
+
 enum use_kind { USE_DEBIT, USE_CREDIT, USE_REFUSED, USE_REFERENCE };
 
 /* One side of a leg, a reference, or a refusal because of funds or a reference. */
@@ -75,6 +87,24 @@ static bool line_depends(const struct value *line)
     return depends;
 }
 
+/* An estimate from above. The result shows the legs, and the line has the texts. */
+static void size_add(struct dry_parts *parts, const struct value *line, const struct value *legs)
+{
+    const struct value *metadata = member(line, "metadata");
+    const struct text reference = member_text(line, "reference");
+    uint32_t count = 0;
+    for (const struct value *leg = value_first(legs); leg != NULL; leg = value_next(leg)) {
+        count++;
+    }
+    parts->legs += count;
+    const bool is_slow = count > NARROW_LEGS && (member(line, "effective_at") != NULL ||
+                                                 member(line, "hold_seconds") != NULL);
+    parts->steps += 1 + count * (is_slow ? SLOW_LEG_STEPS : 1) +
+                    (plain_form_is_ascii(reference) ? 0 : ODD_REFERENCE_STEPS);
+    parts->bytes += LINE_BYTES + LEG_BYTES * count + reference.size +
+                    (metadata != NULL ? value_source(metadata).size : 0);
+}
+
 void dry_parts_add(struct dry_parts *parts, uint32_t index, const struct value *result)
 {
     const struct batch_file *file = parts->run->file;
@@ -95,6 +125,7 @@ void dry_parts_add(struct dry_parts *parts, uint32_t index, const struct value *
     struct use use = {.kind = USE_REFUSED, .index = index, .part = parts->count};
     const struct value *data = member(member(result, "error"), "data");
     const struct value *legs = member(result, "legs");
+    size_add(parts, line, legs);
     if (text_equal(member_text(data, "code"), TEXT("insufficient_funds"))) {
         use_add(parts, use, member_text(data, "account"), member_text(data, "needed"));
     }
@@ -261,14 +292,17 @@ static enum client_exit limits_find(struct dry_parts *parts, const char *method,
         const struct text id = member_text(rule, "id");
         const struct text debit = member_text(rule, "debit");
         const bool counts = per.size > 0 && !text_equal(per, TEXT("payment"));
-        for (size_t i = 0;
-             counts && parts->doubt[0] == '\0' && i < parts->uses.size / sizeof(*uses); i++) {
-            if (uses[i].kind == USE_DEBIT && uses[i].part > 0 &&
-                pattern_takes(debit, text_of(uses[i].key))) {
-                (void)snprintf(parts->doubt, sizeof(parts->doubt),
-                               "the limit %.*s on %s counts all of them together", (int)id.size,
-                               id.data, uses[i].key);
-            }
+        const struct use *use = uses + parts->uses.size / sizeof(*uses);
+        bool covers = false;
+        while (!covers && use > uses) { /* from the last line */
+            use--;
+            covers = use->kind == USE_DEBIT && pattern_takes(debit, text_of(use->key));
+        }
+        parts->limits += covers ? 1 : 0;
+        if (covers && counts && use->part > 0 && parts->doubt[0] == '\0') {
+            (void)snprintf(parts->doubt, sizeof(parts->doubt),
+                           "the limit %.*s on %s counts all of them together", (int)id.size,
+                           id.data, use->key);
         }
     }
     return end;
@@ -291,8 +325,20 @@ static enum client_exit limits_check(struct dry_parts *parts)
     if (end != CLIENT_DONE || text_equal(member_text(reply.result, "role"), TEXT("admin"))) {
         return end;
     }
+    parts->has_cap = true;
     console_param(console, "holder", member_text(reply.result, "user"));
     return limits_find(parts, "mandate.list", "mandates");
+}
+
+/* Only the leader can weigh a whole atomic batch, and only by executing it. */
+static bool surely_fits(const struct dry_parts *parts)
+{
+    const struct batch_file *file = parts->run->file;
+    const uint32_t limits = parts->limits > LIMITS_SURE ? parts->limits - LIMITS_SURE : 0;
+    return parts->bytes <= ENTRY_BYTES_MAX &&
+           file->json.size + (uint64_t)LINE_BYTES * file->items_count <= CLIENT_CHUNK_BYTES_MAX &&
+           (!parts->has_cap ||
+            (parts->steps <= STEPS_SURE && parts->legs * limits <= LIMIT_LEGS_SURE));
 }
 
 enum client_exit dry_parts_check(struct dry_parts *parts)
@@ -313,5 +359,10 @@ enum client_exit dry_parts_check(struct dry_parts *parts)
             first = i;
         }
     }
-    return limits_check(parts);
+    const enum client_exit checked = limits_check(parts);
+    if (parts->run->atomic && !surely_fits(parts)) {
+        (void)snprintf(parts->doubt, sizeof(parts->doubt),
+                       "it may be too large for one atomic batch (batch_too_large)");
+    }
+    return checked;
 }

@@ -18,7 +18,10 @@ struct dry_parts {
     char doubt[REFUSAL_TEXT_BYTES]; /* why the real run can differ; empty: it cannot */
     bool doubts_refusals;           /* a refused line might be accepted */
     /* Private. */
-    bool refused; /* an earlier line, for certain */
+    bool refused;                /* an earlier line, for certain */
+    uint64_t legs, steps, bytes; /* of the new lines, as one atomic batch */
+    uint32_t limits;             /* rules and mandates that may cover them */
+    bool has_cap;                /* on the work of the user's atomic batches */
     struct buffer uses;
     struct buffer subjects;
     struct message_reader *reader;

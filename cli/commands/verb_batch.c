@@ -454,7 +454,10 @@ static void advice_print(const struct batch_run *run, const struct counts *count
                       "lines with hold_ended were accepted before, and may be captured: check "
                       "with payledger payment get ID, and remove them from the file\n");
     }
-    if (counts->unknown + counts->unsent > 0) {
+    if (run->is_too_large && counts->unknown == 0) {
+        (void)fprintf(errors, "the file is too large for one atomic batch: split it, or omit "
+                              "--atomic\n");
+    } else if (counts->unknown + counts->unsent > 0) {
         (void)fprintf(errors, "run the same command again to resume: nothing is paid twice\n");
     }
     if (counts->pending > 0) {

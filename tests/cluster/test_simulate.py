@@ -7,7 +7,7 @@ from client import leg, legs_payment, payment
 from harness import case
 from restricted_users import key_of, town, uid
 
-DONE, REFUSED, UNKNOWN, PENDING = 0, 1, 3, 5
+DONE, REFUSED, USAGE, UNKNOWN, PENDING = 0, 1, 2, 3, 5
 
 
 async def simulated(client, *items, mode="independent"):
@@ -221,3 +221,31 @@ async def a_long_file_is_followed_through_its_parts(run):
     batch(DONE, payouts(70, 1), "--dry-run", user="ann")
     await ann.call("rule.create", {"id": "daily", **limit})
     assert "the limit daily on carol" in batch(UNKNOWN, payouts(70, 1), "--dry-run", user="ann")
+
+
+@case(60)
+async def an_atomic_file_that_is_too_large_is_not_called_acceptable(run):
+    cluster, ann, _ = await town(run)
+
+    def batch(status, count, *words, user="carol", **more):
+        text = "".join(json.dumps(payment("carol", "shop", 1, **more)) + "\n" for _ in range(count))
+        done = cluster.tool("batch", "-", "--atomic", *words, "--node",
+                            f"127.0.0.1:{cluster.nodes[1].client_port}", stdin=text,
+                            env={"PAYLEDGER_KEY": key_of(user)}, check=False)
+        assert done.returncode == status, done
+        return done.stdout + done.stderr
+
+    def check_too_large(count, **more):
+        said = batch(UNKNOWN, count, "--dry-run", **more)
+        assert f"{count} might be accepted" in said and "may be too large" in said, said
+        said = batch(REFUSED, count, **more)
+        assert "batch_too_large" in said and "split it, or omit --atomic" in said, said
+        assert "again" not in said, said
+
+    check_too_large(300, metadata={"note": "x" * 4000}, user="ann")
+    assert "600 would be accepted" in batch(DONE, 600, "--dry-run")
+    for number in range(64):
+        await ann.call("rule.create", {"id": f"r{number}", "debit": "carol", "currency": "EUR",
+                                       "max": "1000", "per": "day"})
+    check_too_large(600)
+    assert "again" not in batch(USAGE, 8193)
