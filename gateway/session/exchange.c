@@ -420,7 +420,7 @@ static void request_begin(struct exchange *exchange, struct call *call, const st
     if (prepared <= PREPARED_FAILURE) {
         login_malformed(session, &failure);
     } else if (login_admit(session, call, !exchange->is_array, &failure) != CODE_OK) {
-        prepared = PREPARED_FAILURE;
+        prepared = login_defers(call, &failure) ? PREPARED_CALL : PREPARED_FAILURE;
     }
     if (prepared > PREPARED_FAILURE &&
         cluster_prepare(&options->backend, call, &failure) != CODE_OK) {

@@ -2,6 +2,7 @@
 #include "gateway/session/exchange_reply.h"
 
 #include "base/check.h"
+#include "gateway/session/login.h"
 #include "gateway/session/request_log.h"
 
 #include <stdlib.h>
@@ -50,7 +51,13 @@ void exchange_reply_code(struct exchange *exchange, struct rpc_request *request,
                          const struct call *call, enum code code)
 {
     request_trace(exchange->session, request, code);
-    render_code(request, code, exchange_reply_begin(exchange->session));
+    if (code == CODE_TOO_MANY_ITEMS) {
+        struct failure failure;
+        (void)login_rate_refuse(exchange->session, request->items_count, &failure);
+        render_failure(request, &failure, exchange_reply_begin(exchange->session));
+    } else {
+        render_code(request, code, exchange_reply_begin(exchange->session));
+    }
     request_told(exchange->session, request, call, code);
     exchange_reply_end(exchange);
 }

@@ -90,6 +90,26 @@ static bool is_rated(const struct session *session)
     return login->given && login->refusal == CODE_OK && login->who.user.rate != 0;
 }
 
+/* No waiting helps a batch that is larger than the burst. */
+static enum code rate_code(const struct session *session, uint32_t count)
+{
+    return is_rated(session) && count > session->login.who.user.rate * RATE_BURST_S
+               ? CODE_TOO_MANY_ITEMS
+               : CODE_OVERLOADED;
+}
+
+enum code login_rate_refuse(const struct session *session, uint32_t count, struct failure *failure)
+{
+    const struct user *user = &session->login.who.user;
+    char message[FAILURE_MESSAGE_BYTES_MAX];
+    (void)snprintf(
+        message, sizeof message,
+        "%s is limited to %llu requests or batch items per second, with bursts of %llu: send fewer",
+        user->id, (unsigned long long)user->rate, (unsigned long long)user->rate * RATE_BURST_S);
+    failure_set(failure, rate_code(session, count), count > 1 ? "items" : NULL, message);
+    return failure->code;
+}
+
 static enum code rate_admit(struct session *session, uint32_t items_count, struct failure *failure)
 {
     const struct gateway_worker *worker = session->worker;
@@ -99,17 +119,19 @@ static enum code rate_admit(struct session *session, uint32_t items_count, struc
                                          clock_monotonic_ns(worker->options->clock))) {
         return CODE_OK;
     }
-    char message[FAILURE_MESSAGE_BYTES_MAX];
-    (void)snprintf(
-        message, sizeof message,
-        "%s is limited to %llu requests or batch items per second, with bursts of %llu: send fewer",
-        user->id, (unsigned long long)user->rate, (unsigned long long)user->rate * RATE_BURST_S);
-    /* No waiting helps a batch that is larger than the burst. */
-    const enum code code =
-        count > user->rate * RATE_BURST_S ? CODE_TOO_MANY_ITEMS : CODE_OVERLOADED;
     session->shortage = SHORTAGE_RATE;
-    failure_set(failure, code, count > 1 ? "items" : NULL, message);
-    return code;
+    return login_rate_refuse(session, count, failure);
+}
+
+bool login_defers(struct call *call, const struct failure *failure)
+{
+    if (failure->code != CODE_TOO_MANY_ITEMS || call->kind != CALL_EXECUTE) {
+        return false;
+    }
+    buffer_deinit(&call->request);
+    call->kind = CALL_READ;
+    call->query.kind = QUERY_DIGEST;
+    return true;
 }
 
 static struct sender sender_of(const struct session *session)
@@ -157,6 +179,9 @@ enum code login_read_refusal(struct session *session, const struct call *call)
 {
     const enum code code = login_refusal(session);
     const struct sender now = sender_of(session);
+    if (code == CODE_OK && call->code == CODE_OK && call->rpc.method == METHOD_PAYMENT_BATCH) {
+        return rate_code(session, call->rpc.items_count); /* see login_defers */
+    }
     if (code != CODE_OK || (now.user == call->sender.user && now.key == call->sender.key)) {
         return code;
     }

@@ -59,6 +59,15 @@ enum code login_admit(struct session *session, const struct call *call, bool alo
                       struct failure *failure);
 
 /*
+ * After login_admit has failed. A batch beyond the user's burst is refused for good, but this node
+ * may not know yet that the rate was raised and the batch posted. True: the call is now a read that
+ * catches up with the leader. login_read_refusal then refuses it, or asks for a retry.
+ */
+bool login_defers(struct call *call, const struct failure *failure);
+/* Fails so many requests or items, which the user's rate does not admit. */
+enum code login_rate_refuse(const struct session *session, uint32_t count, struct failure *failure);
+
+/*
  * Whether a message of this size is read at all, as login_refusal said last: a guest's must be
  * short, and long ones count against a rate. CODE_OK, or the failure's code.
  */
