@@ -20,7 +20,7 @@ CALLS_PER_ARRAY, CALLERS = 64, 8
 TIMEOUT_S, RETRY_S = 120, 0.05
 PREPARED_WORK = 100_000  # Mix.work() of one preparing batch, so that it does not time out
 AMOUNT, DAY_S = 10 ** 6, 86_400
-DAYS_BACK = {"month": 30, "decades": 50 * 365}
+DAYS_BACK = {"one": 30, "month": 30, "decades": 50 * 365}
 EXPIRED = {"valid_until": "2000-01-01T00:00:00Z"}
 REFUSALS: dict[str, tuple[Item, str]] = {  # what a payment adds, and the code that it gets
     "refused": (EXPIRED, "payment_expired"), "differs": ({}, "original_differs"),
@@ -31,7 +31,7 @@ ON_HOLDS = ("capture", "collect", "release", "lower", "raise")
 ACTIONS = ("pay", "hold", "sweep", "refund", *ON_HOLDS)
 RULES: dict[str, dict[str, Any]] = {
     "payment": {"per": "payment"}, "daily": {}, "restoring": {"restores": True},
-    "approvers": {"approvers": [f"approver-{number}" for number in range(8)]},
+    "approvers": {"approvers": [f"approver-{number}" for number in range(8)], "need": 1},
     "uncovering": {}}
 
 
@@ -52,7 +52,9 @@ class Mix(NamedTuple):
     raises: int = 0  # of each hold, before the batch
     lowerings: int = 0
     shared: bool = False  # all items have one original, or resend one payment
-    dates: str = ""  # a key of DAYS_BACK
+    dates: str = ""  # a key of DAYS_BACK; with `one`, all items have the same
+    reference: bool = False  # long, and slow to normalize
+    aborted: bool = False  # by the first item; other legs name accounts that do not exist
     conditions: bool = False
     metadata: int = 0  # bytes
     resend: str = ""  # posted, pending, refused, mismatch, conflict or differs
@@ -257,9 +259,18 @@ class Books:
             self.originals_make(1 if mix.shared else numbers.stop)
         items = [self.follower(self.originals[0 if mix.shared else number], mix.action)
                  if mix.follows() else self.payment(number, mix.action) for number in numbers]
+        now = datetime.datetime.now(datetime.UTC)
         for item in items if mix.dates else ():
-            back = datetime.timedelta(seconds=self.chance.randrange(DAYS_BACK[mix.dates] * DAY_S))
-            item["effective_at"] = f"{datetime.datetime.now(datetime.UTC) - back:%FT%TZ}"
+            span = DAYS_BACK[mix.dates] * DAY_S
+            back = span if mix.dates == "one" else self.chance.randrange(span)
+            item["effective_at"] = f"{now - datetime.timedelta(seconds=back):%FT%TZ}"
+        for item in items if mix.reference and not mix.follows() else ():
+            item["reference"] = item["id"][-12:] + "\u01d6" * 40
+        if mix.aborted:
+            for leg in (leg for item in items[1:] for leg in item.get("legs", [item])):
+                leg |= {side: f"{self.chance.getrandbits(20):05x}" for side in ("debit", "credit")}
+                leg["amount"] = "1"
+            items[0] |= EXPIRED
         return items
 
     def known_make(self, count: int) -> None:

@@ -1,7 +1,7 @@
 """Searches for the atomic batches of a `pay` key that take the ledger thread longest.
 
-A mix combines legs, rules, mandates, raises, dates, credit, conditions and resends. Each mix gets
-a new development node. The script finds its largest accepted batch, and measures the ledger
+A mix combines legs, rules, mandates, raises, dates, references, credit, conditions and resends.
+Each mix gets a new node. The script finds its largest accepted batch, and measures the ledger
 thread's CPU time for that batch and its commit, and for the costliest batch that was too large.
 Named mixes run first. Half of the others are random, and half vary the costliest ones so far.
 
@@ -28,7 +28,12 @@ PREPARED_WORK_MAX = 10 ** 7  # bounds the earlier payments of a random mix to a 
 SHOWN, VARIED = 10, 4  # of the costliest mixes
 
 WIDE = Mix(items=1000, legs=64, split=True)
+PAYROLL = Mix(items=5000, legs=5, payers=1, payees=5000, rules=2, mandates=1, dates="one")
+APART = PAYROLL._replace(payers=25000, payees=25000, split=True)
 MUST_POST = {
+    "payroll": PAYROLL,
+    **{f"{action}-apart": APART._replace(action=action)
+       for action in ("pay", "capture", "refund", "sweep")},
     "covering": Mix(rules=8, rule="daily"), "uncovering": Mix(rules=64, rule="uncovering"),
     "orders": Mix(legs=3, payees=3, rules=3), "sweeps": Mix("sweep", rules=3),
     "captures": Mix("capture", rules=3), "backdated": Mix(rules=3, dates="month"),
@@ -45,16 +50,21 @@ HIDING = {
     "lowerings": HEAVY._replace(action="lower", legs=4, mandates=3, raises=1, lowerings=3),
     "restored": HEAVY._replace(legs=3, rules=3, raises=2),
     "lookups": HEAVY._replace(legs=1, rules=6, raises=6),  # its ids nearly fill a run of the index
+    "names": Mix(items=1000, legs=64, payers=1, aborted=True),
+    "references": Mix(legs=3, payees=FULL, split=True, rules=3, reference=True),
+    "sums": Mix(legs=5, payers=1, payees=64, dates="decades"),
+    "pages": APART._replace(action="capture", items=FULL, long=True, raises=1),
     "amounts": Mix("refund", legs=64, payees=64, split=True, rules=64, rule="approvers", long=True,
                    shared=True, resend="pending")}
 NAMED = mixes.STOPPING | MUST_POST | HIDING | mixes.COSTLIEST
 CHOICES: dict[str, Sequence[Any]] = {
-    "action": mixes.ACTIONS, "legs": (1, 1, 3, 4, 8, 16, 64), "payers": (1, 64, FULL, 4 * FULL),
+    "action": mixes.ACTIONS, "legs": (1, 1, 3, 5, 8, 16, 64), "payers": (1, 64, FULL, 4 * FULL),
     "payees": (1, 64, FULL), "split": (False, True), "credit": (False, False, False, True),
     "rules": (0, 0, 1, 3, 6, 16, 64), "rule": tuple(mixes.RULES), "mandates": (0, 0, 0, 1, 8, 64),
     "delegates": (1, 16), "long": (False, True), "raises": (0, 0, 1, 4, 16, 60, 200),
     "lowerings": (0, 0, 0, 15, 200), "shared": (False, False, True),
     "dates": ("", "", *mixes.DAYS_BACK), "conditions": (False, True),
+    "reference": (False, False, True),
     "metadata": (0, 0, 96, 4080), "results": ("all", "refused"),
     "resend": ("",) * 12 + ("posted", "pending", "refused", "mismatch", "conflict", "differs")}
 
@@ -78,7 +88,8 @@ def feasible(mix: Mix) -> Mix:
         "raises": mix.action not in mixes.ON_HOLDS, "lowerings": mix.action not in mixes.ON_HOLDS,
         "shared": not mix.resend and mix.action not in ("lower", "raise", "refund"),
         "credit": mix.action == "sweep" or mix.legs == 1, "split": mix.legs == 1,
-        "rule": mix.rules == 0,
+        "rule": mix.rules == 0, "reference": mix.follows() or mix.resend == "conflict",
+        "aborted": mix.follows() or mix.credit or mix.conditions or bool(mix.resend),
         "delegates": mix.mandates == 0 or mix.action not in mixes.ON_HOLDS}
     mix = mix._replace(**{name: Mix._field_defaults[name] for name in unused if unused[name]})
     earlier = mix.follows() + mix.raises + mix.lowerings + bool(mix.resend)

@@ -55,8 +55,10 @@ struct plan {
     u128 held[LEGS_MAX];
     struct account accounts[2 * LEGS_MAX];
     struct currency currencies[LEGS_MAX];
-    struct covers mandates;   /* by which the payer pays */
-    struct original original; /* of a payment that follows one, as it was before that payment */
+    struct covers mandates;    /* by which the payer pays */
+    struct original original;  /* of a payment that follows one, as it was before that payment */
+    struct text reference_key; /* empty until it is needed */
+    char reference_room[REFERENCE_BYTES_MAX];
 };
 
 /* Forgets the copies. The plan is large: only what says that it is empty is set. */

@@ -7,7 +7,6 @@
 #include "base/mutant.h"
 #include "base/text/json_same.h"
 #include "ledger/model/record.h"
-#include "ledger/model/reference.h"
 #include "ledger/model/row.h"
 #include "ledger/model/user_row.h"
 
@@ -207,10 +206,9 @@ void state_followed_put(struct view *view, uint64_t seq, const struct followed *
     view_put(view, TABLE_FOLLOWED, key_of_number(&seq), &row);
 }
 
-bool state_reference(struct view *view, struct text reference, uint64_t *seq)
+bool state_reference(struct view *view, struct text key, uint64_t *seq)
 {
-    char room[REFERENCE_BYTES_MAX];
-    return view_get(view, TABLE_REFERENCES, reference_key(reference, room), seq);
+    return view_get(view, TABLE_REFERENCES, key, seq);
 }
 
 bool state_command(struct view *view, uint64_t seq, struct command *command)
@@ -281,10 +279,9 @@ void state_currency_put(struct view *view, const struct currency *currency)
     }
 }
 
-void state_reference_put(struct view *view, struct text reference, uint64_t seq)
+void state_reference_put(struct view *view, struct text key, uint64_t seq)
 {
-    char room[REFERENCE_BYTES_MAX];
-    view_put(view, TABLE_REFERENCES, reference_key(reference, room), &seq);
+    view_put(view, TABLE_REFERENCES, key, &seq);
 }
 
 void state_digest_put(struct view *view, uint64_t seq, const struct digest *digest)

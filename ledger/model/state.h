@@ -178,7 +178,8 @@ bool state_currency_number(struct view *view, struct text code, uint32_t *number
 bool state_currency(struct view *view, uint32_t number, struct currency *currency);
 bool state_payment(struct view *view, const struct uuid *id, struct payment_seen *seen);
 bool state_payment_seq(struct view *view, const struct uuid *id, uint64_t *seq);
-bool state_reference(struct view *view, struct text reference, uint64_t *seq);
+/* By its key (reference.h). */
+bool state_reference(struct view *view, struct text key, uint64_t *seq);
 /* What was asked for at a seq that a row names; texts are borrowed until the next call on the view.
  */
 bool state_command(struct view *view, uint64_t seq, struct command *command);
@@ -218,7 +219,7 @@ uint32_t state_currencies(const struct view *view);
 /* A new one also gets its name. */
 void state_account_put(struct view *view, const struct account *account);
 void state_currency_put(struct view *view, const struct currency *currency);
-void state_reference_put(struct view *view, struct text reference, uint64_t seq);
+void state_reference_put(struct view *view, struct text key, uint64_t seq);
 void state_followed_put(struct view *view, uint64_t seq, const struct followed *followed);
 void state_due_put(struct view *view, int64_t ends_ns, uint64_t seq);
 void state_due_delete(struct view *view, int64_t ends_ns, uint64_t seq);

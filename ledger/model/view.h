@@ -64,8 +64,7 @@ struct view {
     /* A measure of work (ledger/engine/work.c). It differs between nodes, so no rule may read it.
      */
     uint64_t rows_read;
-    /* What the cap on atomic batches counts in addition (work_extra_rows). */
-    uint64_t walk_rows, counters_written;
+    uint64_t walked_records; /* of these, to restore limits (ledger/engine/batch_work.c) */
 };
 
 /* Remembers an operating error: the first one stays. */

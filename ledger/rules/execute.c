@@ -181,6 +181,7 @@ static void plan_begin(struct plan *plan)
 {
     plan->payer = NULL;
     plan->mandates.count = 0;
+    plan->reference_key.size = 0;
     plan_empty(plan);
 }
 

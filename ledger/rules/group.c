@@ -47,41 +47,6 @@ static bool rest_has_used_id(const struct group *group, struct reader rest, uint
     return false;
 }
 
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
-static int64_t usual_counters(const struct payment *payment)
-{
-    const int64_t legs = payment->legs_count > ATOMIC_NARROW_LEGS ? 1
-                         : payment_follows(payment)               ? payment->legs_count
-                                                                  : ATOMIC_NARROW_LEGS;
-    return ATOMIC_COUNTERS * legs;
-}
-
-uint64_t work_extra_rows(const struct overlay *trial, struct work_mark before,
-                         const struct command *item)
-{
-    const struct payment *payment = &item->payment;
-    const struct work_mark now = work_mark(trial);
-    const int64_t cost = command_cost(item);
-    const int64_t counters = (int64_t)(now.counters - before.counters);
-    int64_t rows = (int64_t)(now.rows - before.rows);
-    int64_t accounts = 0;
-    if (payment_holds(payment)) { /* the index of holds has a row and a page for each account */
-        rows += ATOMIC_HOLD_LEG_ROWS * (cost - 1);
-        accounts = (int64_t)(now.accounts - before.accounts);
-    }
-    const int64_t extra_rows =
-        payment_follows(payment)
-            ? rows + counters - larger(ATOMIC_LINKED_LEG_ROWS * cost, ATOMIC_LINKED_ROWS_MIN)
-            : rows - larger(work_usual_rows(item), ATOMIC_USUAL_ROWS_MIN);
-    const int64_t counter_rows = (counters - usual_counters(payment)) * ATOMIC_COUNTER_ROWS;
-    const int64_t account_rows = (accounts - ATOMIC_HOLD_ACCOUNTS) * ATOMIC_HOLD_ACCOUNT_ROWS;
-    return (uint64_t)larger(larger(0, extra_rows), larger(counter_rows, account_rows));
-}
-
 /* Finds the first payment that is refused after those before it; group->count where there is none.
  */
 static enum status run_trial(const struct group *group, struct reader items, uint32_t *culprit,
@@ -91,12 +56,7 @@ static enum status run_trial(const struct group *group, struct reader items, uin
     overlay_clear(trial, group->view);
     enum status status = STATUS_OK;
     uint32_t number = 0;
-    uint64_t extra_rows = 0;
     for (; number < group->count; number++) {
-        if (group->is_capped && extra_rows >= ATOMIC_EXTRA_ROWS_MAX) {
-            *decision = (struct decision){.code = CODE_BATCH_TOO_LARGE};
-            break;
-        }
         struct entry_item item;
         struct command command;
         struct text form;
@@ -106,10 +66,8 @@ static enum status run_trial(const struct group *group, struct reader items, uin
         }
         struct execution execution = execution_of(group, number);
         execution.claim = group->execution.claim;
-        const struct work_mark before = work_mark(trial);
         ledger_execute(&trial->view, &execution, group->first_seq + number, &command, form,
                        decision);
-        extra_rows += work_extra_rows(trial, before, &command);
         /* The expected code of the first refused payment, or of the last one, fixes all others. */
         if (execution.claim != NULL && (decision->code != CODE_OK || number + 1 == group->count)) {
             decision->code = void_code(&trial->view, item.expected, decision->code);
@@ -127,23 +85,10 @@ static enum status run_trial(const struct group *group, struct reader items, uin
     return status;
 }
 
-enum status group_execute(const struct group *group, struct reader *items, group_visit visit,
-                          void *visit_data)
+enum status group_conclude(const struct group *group, uint32_t culprit, struct decision *refusal,
+                           struct reader *items, group_visit visit, void *visit_data)
 {
-    assert(group->count > 0 && group->count <= ENTRY_COMMANDS_MAX);
-    assert(group->view != &group->trial->view);
-    uint32_t culprit;
-    struct decision refusal;
-    const enum status tried = run_trial(group, *items, &culprit, &refusal);
-    if (tried != STATUS_OK) {
-        return tried;
-    }
     const bool all_fine = culprit == group->count;
-    if (!all_fine && !code_stored(refusal.code)) {
-        *group->bar = (struct group_bar){
-            .code = refusal.code, .field = refusal.field, .leg = refusal.leg, .number = culprit};
-        return STATUS_OK;
-    }
     for (uint32_t number = 0; number < group->count; number++) {
         struct entry_item item;
         struct command command;
@@ -159,8 +104,8 @@ enum status group_execute(const struct group *group, struct reader *items, group
             ledger_execute(group->view, &execution, seq, &command, form, &decision);
         } else if (number == culprit) {
             /* Judged on the trial, where it saw the payments before it. */
-            ledger_record(group->view, &command, form, &refusal);
-            visit(visit_data, number, &item, &command, &refusal);
+            ledger_record(group->view, &command, form, refusal);
+            visit(visit_data, number, &item, &command, refusal);
             continue;
         } else {
             ledger_refuse(group->view, &execution, seq, &command, form, CODE_BATCH_ABORTED,
@@ -171,6 +116,34 @@ enum status group_execute(const struct group *group, struct reader *items, group
         visit(visit_data, number, &item, &command, &decision);
     }
     return STATUS_OK;
+}
+
+enum status group_execute(const struct group *group, struct reader *items, group_visit visit,
+                          void *visit_data)
+{
+    assert(group->count > 0 && group->count <= ENTRY_COMMANDS_MAX);
+    assert(group->view != &group->trial->view);
+    uint32_t culprit;
+    struct decision refusal;
+    enum status status = run_trial(group, *items, &culprit, &refusal);
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (culprit == group->count || code_stored(refusal.code)) {
+        return group_conclude(group, culprit, &refusal, items, visit, visit_data);
+    }
+    for (uint32_t number = 0; number < group->count; number++) {
+        struct entry_item item;
+        struct command command;
+        struct text form;
+        status = read_payment(items, &item, &command, &form);
+        if (status != STATUS_OK) {
+            break;
+        }
+        const struct decision decision = {.code = refusal.code, .seq = group->first_seq + number};
+        visit(visit_data, number, &item, &command, &decision);
+    }
+    return status;
 }
 
 enum status item_execute(const struct group *group, const struct entry_item *head,
@@ -188,19 +161,7 @@ enum status item_execute(const struct group *group, const struct entry_item *hea
         }
         return status;
     }
-    struct group_bar bar = {.code = CODE_OK};
     struct group whole = *group;
     whole.count = head->group_count;
-    whole.bar = &bar;
-    enum status status = group_execute(&whole, items, visit, visit_data);
-    for (uint32_t number = 0; bar.code != CODE_OK && number < whole.count; number++) {
-        struct entry_item item;
-        status = read_payment(items, &item, &command, &form);
-        if (status != STATUS_OK) {
-            break;
-        }
-        decision = (struct decision){.code = bar.code, .seq = whole.first_seq + number};
-        visit(visit_data, number, &item, &command, &decision);
-    }
-    return status;
+    return group_execute(&whole, items, visit, visit_data);
 }

@@ -225,7 +225,6 @@ static void share_count(struct view *view, const struct rule *rule, const struct
         counter.used + share->amount < COUNT_MAX ? counter.used + share->amount : COUNT_MAX;
     counter.first_seq = counter.first_seq != 0 ? counter.first_seq : decision->seq;
     counter.changed_seq = decision->seq;
-    view->counters_written++;
     view_put(view, TABLE_COUNTERS, counter_key(key, rule->seq, share->account), &counter);
 }
 

@@ -8,6 +8,7 @@
 #include "base/mutant.h"
 #include "ledger/dates/turnover.h"
 #include "ledger/model/history.h"
+#include "ledger/model/reference.h"
 #include "ledger/rules/approval.h"
 #include "ledger/rules/cards/excess.h"
 #include "ledger/rules/condition.h"
@@ -181,15 +182,25 @@ static bool none_closed(const struct payment *payment, const struct plan *plan,
     return true;
 }
 
+/* Normalizing a reference can take longer than the rest of its payment. */
+static struct text key_of_reference(const struct payment *payment, struct plan *plan)
+{
+    if (plan->reference_key.size == 0) {
+        plan->reference_key = reference_key(payment->reference, plan->reference_room);
+    }
+    return plan->reference_key;
+}
+
 /*
  * Only a posted payment owns its reference. A refused one moved no money, and its sender must be
  * able to try again under a new id with the same reference.
  */
-static bool reference_free(struct view *view, const struct payment *payment,
+static bool reference_free(struct view *view, const struct payment *payment, struct plan *plan,
                            struct decision *decision)
 {
     uint64_t owner = 0;
-    if (!payment->has_reference || !state_reference(view, payment->reference, &owner) ||
+    if (!payment->has_reference ||
+        !state_reference(view, key_of_reference(payment, plan), &owner) ||
         original_gave_reference_back(view, owner)) {
         return true;
     }
@@ -478,7 +489,7 @@ static enum code decide_new(struct view *view, const struct command *command, st
         !total_has_currency(payment, plan, decision) || !accounts_differ(payment, plan, decision) ||
         !none_closed(payment, plan, decision) ||
         (plan->mains != 0 && !spending_accounts_open(payment, plan, decision)) ||
-        !reference_free(view, payment, decision) || !in_time(payment, decision) ||
+        !reference_free(view, payment, plan, decision) || !in_time(payment, decision) ||
         (payment->has_effective_at && !period_is_open(view, payment, decision)) ||
         (payment->up_to && !sweep_allows(view, payment, decision))) {
         return decision->code;
@@ -577,7 +588,7 @@ void payment_create_effect(struct view *view, const struct command *command,
     }
     limits_effect(view, payment, plan, decision);
     if (payment->has_reference) {
-        state_reference_put(view, payment->reference, decision->seq);
+        state_reference_put(view, key_of_reference(payment, plan), decision->seq);
     }
     if (payment_follows(payment)) {
         original_follow(view, payment, &plan->original, decision);

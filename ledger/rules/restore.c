@@ -106,7 +106,6 @@ static void counters_lower(struct restoring *restoring, const struct rule *rule,
             view_fail(restoring->view, STATUS_CORRUPT); /* the counter's row is outdated */
             return;
         }
-        restoring->view->counters_written++;
         counter.used -= share.amount;
         counter.changed_seq = restoring->decision->seq;
         view_put(restoring->view, TABLE_COUNTERS, counter_key(key, rule->seq, share.account),
@@ -170,7 +169,7 @@ static uint64_t record_restore(struct restoring *restoring, uint64_t seq, u128 r
     struct command command;
     struct payment *freed = &command.payment;
     struct text form;
-    restoring->view->walk_rows += 1 + ATOMIC_WALKED_LEG_ROWS * restoring->legs_count;
+    restoring->view->walked_records++;
     if (!state_record(restoring->view, seq, &then, &form)) {
         return 0;
     }

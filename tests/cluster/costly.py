@@ -143,7 +143,7 @@ def approvals(cluster):
     approvers = [f"approver-{number}" for number in range(8)]
     for number, user in enumerate(approvers):
         call(cluster, "user.create", id=user, role="read", fingerprint=f"{number + 1:064x}")
-    return rules(cluster, max="0", approvers=approvers)
+    return rules(cluster, max="0", approvers=approvers, need=1)
 
 
 def prefix(cluster):

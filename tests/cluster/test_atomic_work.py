@@ -1,5 +1,6 @@
 """The caps on an atomic batch, also beside release 0.6.3. A resend gets its outcome."""
 import asyncio
+import random
 
 import costly
 from client import new_id
@@ -27,7 +28,7 @@ def codes(result):
 
 
 def aborting(cluster, count):
-    """The raise makes the leader execute each item while it surveys the batch."""
+    """The amounts of a raise depend on the items before it."""
     hold, = costly.raised_holds(cluster, 1, 1)
     return [{"id": new_id(), "raise": hold, "amount": "1"}, *payments(count - 2),
             costly.pay(new_id(), credit="careless:none")]
@@ -97,27 +98,72 @@ async def both_releases_confirm_each_other_beyond_the_caps(run):
     await upgrade_and_resend(run, PATIENT + "confirm_results = true")
 
 
-@case(90, real_timeouts=True)
-async def a_deposed_leader_does_not_refuse_what_its_successor_posted(run):
-    cluster = await opened(run)
+def tangled_batch(earlier):
+    """Its items follow, repeat or contradict each other and `earlier` ones, or are forbidden."""
+    items = []
+    for _ in range(random.randint(1, 6)):
+        other = random.choice(items if items and random.random() < 0.7 else earlier[-9:])
+        items.append(random.choice([
+            costly.pay(new_id()), costly.pay(new_id(), hold_seconds=3600, amount="5"),
+            costly.pay(new_id(), "careless:b", credit="careless:a", up_to=True, amount="2"),
+            costly.pay(new_id(), random.choice(["bank", "careless:none"])),
+            {"id": new_id(), random.choice(["refund", "capture", "release"]): other["id"]},
+            {"id": new_id(), random.choice(["refund", "raise"]): other["id"], "amount": "1"},
+            other, other, {**other, "metadata": {"other": new_id()}}]))
+    earlier += items
+    return items
+
+
+@case(120)
+async def both_releases_reach_the_same_verdicts(run):
+    cluster = await opened(run, old=(1,), top=PATIENT + "confirm_results = true")
     costly.call(cluster, "user.create", **user_params("careless", accounts=["careless:*"]))
-    costly.rules_create(cluster, costly.RULES)
+    earlier, seen = payments(1), set()
+    for leader in (1, 2):
+        await cluster.lead(leader)
+        client = await logged_in(run, cluster, "careless", leader)
+        for result in await asyncio.gather(*(send(client, tangled_batch(earlier))
+                                             for _ in range(400))):
+            seen.update(codes(result))
+    await cluster.wait_equal()
+    assert seen >= {"not_allowed", "idempotency_mismatch", "insufficient_funds"}, seen
+    assert not any(DISPUTE in cluster.log_text(number) for number in cluster.nodes)
+
+
+async def check_deposed_leader(run, cluster, code, changes):
+    """The leader refuses a batch with `code`. After the `changes`, its successor posts it."""
     leader = await cluster.wait_leader()
     client = await logged_in(run, cluster, "careless", leader)
     batch = costly.batch(payments(BEYOND_CAP), "atomic")["params"]
-    await check_refusal(cluster, client, batch["items"])
+    await client.refused("payment.batch", batch, code, retryable=False)
 
     cluster.pause(leader)
     successor = await cluster.wait_leader(but=leader)
     admin = await run.client(cluster, successor)
-    await asyncio.gather(*(admin.settled("rule.end", {"id": f"limit-{number}"})
-                           for number in range(costly.RULES)))
+    await asyncio.gather(*(admin.settled(*change) for change in changes))
     await (await logged_in(run, cluster, "careless", successor)).settled("payment.batch", batch)
     resend = await client.send("payment.batch", batch)
     cluster.resume(leader)
     reply = await resend
     assert "result" in reply or reply["error"]["data"]["retryable"], reply
     assert (await client.settled("payment.batch", batch))["replayed"] == BEYOND_CAP
+
+
+@case(90, real_timeouts=True)
+async def a_deposed_leader_does_not_refuse_what_its_successor_posted(run):
+    cluster = await opened(run)
+    costly.call(cluster, "user.create", **user_params("careless", accounts=["careless:*"]))
+    costly.rules_create(cluster, costly.RULES)
+    ends = [("rule.end", {"id": f"limit-{number}"}) for number in range(costly.RULES)]
+    await check_deposed_leader(run, cluster, "batch_too_large", ends)
+
+
+@case(90, real_timeouts=True)
+async def a_deposed_leader_does_not_apply_an_old_rate(run):
+    cluster = await opened(run)
+    costly.call(cluster, "user.create", **user_params("careless", accounts=["careless:*"], rate=5))
+    await check_deposed_leader(run, cluster, "too_many_items",
+                               [("user.update", {"id": "careless", "rate": 0})])
 
 
 @case(60)

@@ -1,74 +1,7 @@
 /* The two caps on the work of a user's atomic batch: what they refuse, and what they never do. */
-#include "ledger/engine/internal.h"
-#include "tests/support/work_rig.h"
+#include "tests/support/atomic_rig.h"
 
-#include <stdio.h>
-
-enum { APP = BOB + 1, AGENT, FULL = BATCH_ITEMS_MAX, WIDE = 1000 };
 enum { REPLAYS_FITTING = ATOMIC_UNSENT_LEGS_MAX / (LEGS_MAX - 1) };
-
-static char payers[FULL][16];
-static uint32_t limits_count;
-
-/* The user `app` owns so many payers, which have no overdraft limit. */
-static void payers_open(uint32_t count)
-{
-    EXPECT(NOBODY, make_user("app", ROLE_PAY, "app:*,a,b,c,d,e,f,shop"), OK);
-    for (uint32_t i = 0; i < count; i++) {
-        (void)snprintf(payers[i], sizeof(payers[i]), "app:%u", i);
-        items[i] = make_account(payers[i], "EUR", false, -1);
-    }
-    assert_int_equal(batch_do(NOBODY, REQUEST_INDEPENDENT, count), CODE_OK);
-    limits_count = 0;
-}
-
-/* Restoring daily rules, or with a holder the mandates that `app` gives it. */
-static void limits_make(uint32_t count, const char *debit, const char *holder)
-{
-    static char names[2 * IN_FORCE_MAX][16];
-    for (; count > 0; count--) {
-        char *id = names[limits_count];
-        (void)snprintf(id, sizeof(names[0]), "app:l%u", limits_count++);
-        struct command limit = make_rule(id, debit, (u128)PLENTY * PLENTY, PERIOD_DAY);
-        limit.rule_create.restores = true;
-        if (holder != NULL) {
-            limit.kind = COMMAND_MANDATE_CREATE;
-            limit.rule_create.holder.text = text_of(holder);
-        }
-        EXPECT(holder != NULL ? APP : NOBODY, limit, OK);
-    }
-}
-
-static void agent_make(void)
-{
-    EXPECT(APP, make_user("app:agent", ROLE_READ, NULL), OK);
-}
-
-static void payments_fill(uint32_t count, uint32_t legs)
-{
-    for (uint32_t i = 0; i < count; i++) {
-        items[i] = pay(payers[i], "shop", 10);
-        for (uint32_t leg = 1; leg < legs; leg++) {
-            add_leg(&items[i], payers[legs == LEGS_MAX ? (i + leg) % count : i], "shop", 10);
-        }
-    }
-}
-
-static void items_date(uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++) {
-        items[i].payment.has_effective_at = true;
-        items[i].payment.effective_at_ns = driver.now_ns - (1 + i % 28) * 86400 * SECOND_NS;
-    }
-}
-
-/* Turns the items, whose ids follow each other, into payments that follow them. */
-static void items_follow(uint32_t count, uint64_t first, enum payment_kind kind, u128 amount)
-{
-    for (uint32_t i = 0; i < count; i++) {
-        items[i] = change(kind, first + i, amount);
-    }
-}
 
 static uint64_t holds_make(uint32_t count)
 {
@@ -88,25 +21,6 @@ static uint64_t raised_holds_make(uint32_t count, uint32_t raises)
         assert_int_equal(batch_do(APP, REQUEST_INDEPENDENT, count), CODE_OK);
     }
     return first;
-}
-
-static void posted_check(uint64_t user, uint32_t count, uint32_t new_count)
-{
-    const uint64_t seq = driver_seq(&driver);
-    driver.now_ns += 2 * SECOND_NS; /* the budgets are full again */
-    assert_int_equal(batch_do(user, REQUEST_ATOMIC, count), CODE_OK);
-    assert_int_equal(driver_seq(&driver) - seq, new_count);
-}
-
-/* Nothing is recorded, and no budget of other users is spent. */
-static void refused_check(uint64_t user, uint32_t count)
-{
-    const uint64_t seq = driver_seq(&driver);
-    driver.now_ns += 2 * SECOND_NS;
-    driver.ledger->logs_checks = true;
-    assert_int_equal(batch_do(user, REQUEST_ATOMIC, count), CODE_BATCH_TOO_LARGE);
-    assert_int_equal(driver_seq(&driver), seq);
-    assert_int_equal(driver.ledger->wide_legs, 0);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, work_set_up, bank_tear_down)
@@ -153,8 +67,8 @@ static void the_sizes_of_the_manual_fit(void **state)
         uint32_t limits, legs;
         bool dated;
         uint32_t count;
-    } sizes[] = {{0, 3, true, 3400},
-                 {0, LEGS_MAX, true, 90},
+    } sizes[] = {{0, 3, true, FULL},
+                 {0, LEGS_MAX, true, 360},
                  {8, 1, true, FULL},
                  {12, 1, false, FULL},
                  {16, 1, false, 3400}};
@@ -183,7 +97,7 @@ static void cheap_items_buy_no_allowance(void **state)
     }
     refused_check(APP, FULL);
     const uint64_t hold = holds_make(1);
-    items[0] = change(KIND_RAISE, hold, 1); /* the survey now executes them */
+    items[0] = change(KIND_RAISE, hold, 1);
     refused_check(APP, FULL);
 }
 
@@ -219,32 +133,6 @@ static void the_raises_of_holds_weigh_more_than_other_rows(void **state)
     refused_check(APP, WIDE);
 }
 
-/* A full batch of them takes most of the time that a batch may, even without their raises. */
-static void wide_holds_have_few_usual_rows(void **state)
-{
-    (void)state;
-    enum { COUNT = 2000, LEGS = 8, RAISES = 6 };
-    payers_open(COUNT);
-    limits_make(1, "bob", NULL);
-    const uint64_t first = next_id;
-    payments_fill(COUNT, LEGS);
-    for (uint32_t i = 0; i < COUNT; i++) {
-        items[i].payment.kind = KIND_HOLD;
-        items[i].payment.hold_seconds = 3600;
-    }
-    posted_check(APP, COUNT, COUNT);
-    for (uint32_t round = 0; round < RAISES; round++) {
-        items_follow(COUNT, first, KIND_RAISE, 1);
-        for (uint32_t i = 0; i < COUNT; i++) {
-            items[i].payment.short_form = false;
-            items[i].payment.legs_count = LEGS;
-        }
-        posted_check(APP, COUNT, COUNT);
-    }
-    items_follow(COUNT, first, KIND_RELEASE, 0);
-    refused_check(APP, COUNT);
-}
-
 static void holds_on_many_accounts_count(void **state)
 {
     (void)state;
@@ -270,11 +158,13 @@ static void holds_on_many_accounts_count(void **state)
 static void counters_that_are_written_count(void **state)
 {
     (void)state;
-    payers_open(WIDE);
+    payers_open(FULL);
     limits_make(1, "app:*", NULL);
     payments_fill(WIDE, LEGS_MAX);
-    refused_check(APP, 450);
-    posted_check(APP, 400, 400);
+    posted_check(APP, WIDE, WIDE);
+    limits_make(23, "app:*", NULL);
+    payments_fill(FULL, 4);
+    refused_check(APP, FULL / 2);
 }
 
 /* Each batch reads well over a second's worth, and the second one begins in debt. */
@@ -525,7 +415,6 @@ int main(void)
         TEST(lowerings_under_the_keys_own_mandates_stop_at_the_cap),
         TEST(dated_wide_payments_stop_at_the_cap),
         TEST(the_raises_of_holds_weigh_more_than_other_rows),
-        TEST(wide_holds_have_few_usual_rows),
         TEST(holds_on_many_accounts_count),
         TEST(counters_that_are_written_count),
         TEST(a_request_leaves_at_most_two_seconds_of_debt),

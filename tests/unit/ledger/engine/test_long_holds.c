@@ -167,8 +167,6 @@ static void atomic_batches_and_simulations_stop_at_a_fixed_cap(void **state)
     assert_int_equal(batch_do(ALICE, REQUEST_ATOMIC, CAPPED), CODE_OK);
 }
 
-/* Captures are not executed while a batch is surveyed, and a raise comes between them and the rest.
- */
 static void an_aborted_batch_of_captures_is_charged(void **state)
 {
     (void)state;

@@ -1,0 +1,163 @@
+/* The weights of a whole atomic batch. test_atomic_work.c has those of single items. */
+#include "tests/support/atomic_rig.h"
+
+enum { APART = 5000, APART_LEGS = 5 };
+static char others[2 * APART * APART_LEGS][12];
+
+static void others_open(uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        (void)snprintf(others[i], sizeof(others[i]), "app:o%u", i);
+        items[i % APART] = make_account(others[i], "EUR", false, -1);
+        if ((i + 1) % APART == 0 || i + 1 == count) {
+            assert_int_equal(batch_do(NOBODY, REQUEST_INDEPENDENT, i % APART + 1), CODE_OK);
+        }
+    }
+}
+
+/* Each item has ten accounts of its own. Returns the first id. */
+static uint64_t apart_fill(bool is_reverse)
+{
+    for (uint32_t i = 0; i < APART * APART_LEGS; i++) {
+        const char *debit = others[2 * i + is_reverse];
+        const char *credit = others[2 * i + !is_reverse];
+        if (i % APART_LEGS == 0) {
+            items[i / APART_LEGS] = pay(debit, credit, 10);
+        } else {
+            add_leg(&items[i / APART_LEGS], debit, credit, 10);
+        }
+    }
+    return next_id - APART;
+}
+
+/* This date changes the sums of every tier, as one of the last month does every two years. */
+static void apart_post(uint64_t user)
+{
+    for (uint32_t i = 0; i < APART; i++) {
+        items[i].payment.has_effective_at = true;
+        items[i].payment.effective_at_ns = driver.now_ns - INT64_C(700) * 86400 * SECOND_NS;
+    }
+    posted_check(user, APART, APART);
+}
+
+static void five_thousand_items_of_five_legs_fit_with_one_date(void **state)
+{
+    (void)state;
+    payers_open(1);
+    others_open(ARRAY_COUNT(others));
+    agent_make();
+    limits_make(2, "app:*", NULL);
+    limits_make(1, "app:*", "app:agent");
+    const uint64_t paid = apart_fill(false);
+    apart_post(AGENT);
+    (void)apart_fill(true);
+    for (uint32_t i = 0; i < APART * APART_LEGS; i++) {
+        struct payment *payment = &items[i / APART_LEGS].payment;
+        payment->up_to = payment->legs[i % APART_LEGS].up_to = true;
+    }
+    apart_post(AGENT);
+    items_follow(APART, paid, KIND_REFUND, 0);
+    apart_post(AGENT);
+    const uint64_t held = apart_fill(false);
+    for (uint32_t i = 0; i < APART; i++) {
+        items[i].payment.kind = KIND_HOLD;
+        items[i].payment.hold_seconds = 3600;
+    }
+    posted_check(AGENT, APART, APART);
+    items_follow(APART, held, KIND_CAPTURE, 1);
+    for (uint32_t i = 0; i < APART * APART_LEGS; i++) { /* each leg frees a part */
+        struct payment *payment = &items[i / APART_LEGS].payment;
+        payment->short_form = false;
+        payment->legs_count = APART_LEGS;
+        payment->legs[i % APART_LEGS].amount = 1;
+    }
+    apart_post(APP);
+
+    (void)apart_fill(false);
+    items[APART - 1] = pay(payers[0], "nobody", 1);
+    assert_int_equal(batch_do(AGENT, REQUEST_ATOMIC, APART), CODE_ACCOUNT_NOT_FOUND);
+}
+
+/* The first item aborts the batch. No account has the names of the others. */
+static void unknown_fill(uint32_t count, uint32_t legs)
+{
+    items[0] = pay(payers[0], "nobody", 1);
+    for (uint32_t i = 0; i < 2 * (count - 1) * legs; i += 2) {
+        (void)snprintf(others[i], sizeof(others[i]), "%x", i + 0x100);
+        (void)snprintf(others[i + 1], sizeof(others[i]), "%x", i + 0x101);
+        if (i / 2 % legs == 0) {
+            items[1 + i / 2 / legs] = pay(others[i], others[i + 1], 1);
+        } else {
+            add_leg(&items[1 + i / 2 / legs], others[i], others[i + 1], 1);
+        }
+    }
+}
+
+static void aborted_check(uint64_t user, uint32_t count)
+{
+    const uint64_t seq = driver_seq(&driver);
+    assert_int_equal(batch_do(user, REQUEST_ATOMIC, count), CODE_BATCH_ABORTED);
+    assert_int_equal(driver_seq(&driver) - seq, count);
+}
+
+static void the_names_of_an_aborted_batch_count(void **state)
+{
+    (void)state;
+    payers_open(WIDE);
+    unknown_fill(300, LEGS_MAX);
+    refused_check(APP, 300);
+    aborted_check(ADMIN, 300);
+    unknown_fill(FULL, 1);
+    aborted_check(APP, FULL);
+    payments_fill(WIDE, LEGS_MAX);
+    items[0] = pay(payers[0], "nobody", 1);
+    aborted_check(APP, WIDE);
+}
+
+static void references_count_if_they_must_be_normalized(void **state)
+{
+    (void)state;
+    enum { BYTES = 72 };
+    static char texts[FULL][BYTES + 1];
+    payers_open(FULL);
+    limits_make(12, "app:*", NULL);
+    for (uint32_t odd = 0; odd < 2; odd++) {
+        payments_fill(FULL, 1);
+        items_date(FULL);
+        for (uint32_t i = 0; i < FULL; i++) {
+            (void)snprintf(texts[i], sizeof(texts[i]), "%0*u%s", BYTES - 2, i,
+                           odd == 1 ? "\xC3\xBC" : "ue");
+            items[i].payment.has_reference = true;
+            items[i].payment.reference = text_of(texts[i]);
+        }
+        assert_int_equal(batch_do(APP, REQUEST_ATOMIC, FULL),
+                         odd == 1 ? CODE_BATCH_TOO_LARGE : CODE_OK);
+    }
+}
+
+/* No single item takes more than is usual. */
+static void all_items_together_have_a_cap(void **state)
+{
+    (void)state;
+    payers_open(FULL);
+    others_open(APART);
+    limits_make(9, "app:*", NULL);
+    payments_fill(FULL, 1);
+    for (uint32_t i = 0; i < FULL * (APART_LEGS - 1); i++) {
+        add_leg(&items[i % FULL], payers[i % FULL], others[i % APART], 10);
+    }
+    items_date(FULL);
+    refused_check(APP, FULL);
+    posted_check(APP, APART, APART);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, work_set_up, bank_tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {TEST(five_thousand_items_of_five_legs_fit_with_one_date),
+                                       TEST(the_names_of_an_aborted_batch_count),
+                                       TEST(references_count_if_they_must_be_normalized),
+                                       TEST(all_items_together_have_a_cap)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
