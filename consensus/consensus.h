@@ -319,8 +319,23 @@ bool consensus_learn_committed(struct consensus *consensus, uint32_t peer, uint6
 enum status MUST_CHECK consensus_propose(struct consensus *consensus, const void *bytes,
                                          size_t size);
 
-/* On the leader: sends the commit index to a peer (0: all) now, not with the next heartbeat. */
+/* On the leader: sends the commit index to a peer now, not with the next heartbeat. */
 void consensus_announce(struct consensus *consensus, uint32_t peer);
+
+/* A leader's word to one follower: my disk has my log up to `end`, and we two are a quorum. */
+struct consensus_flushed {
+    uint64_t follower; /* its raft id */
+    struct consensus_end end;
+};
+
+/* On the leader. True: send this to the peer, which then needs no announcement of those commits. */
+bool consensus_tell_flushed(struct consensus *consensus, uint32_t peer,
+                            struct consensus_flushed *flushed);
+/* On a follower: it applies those entries as soon as its own disk has them. */
+void consensus_hear_flushed(struct consensus *consensus, uint32_t peer,
+                            const struct consensus_flushed *flushed);
+/* On the leader: followers may have applied up to this index, even if it is not committed here. */
+uint64_t consensus_deducible(const struct consensus *consensus);
 
 /*
  * The peer does not lead in the current term any more: its process has ended, or it says so. If

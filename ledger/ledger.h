@@ -281,8 +281,10 @@ uint32_t ledger_prefetch(struct ledger *ledger, struct reader commands);
 enum status MUST_CHECK ledger_query(struct ledger *ledger, const struct query *query,
                                     struct buffer *answer);
 
-/* The newest seq that live queries find. Any thread. */
+/* The seq of the newest event that live queries find. Any thread. */
 uint64_t ledger_told(const struct ledger *ledger);
+/* Hides the events after this seq from all queries, until the next call. Any thread. */
+void ledger_events_confirm(struct ledger *ledger, uint64_t seq);
 /* The memory that the newest records take for them. Any thread. */
 uint64_t ledger_told_bytes(const struct ledger *ledger);
 

@@ -59,15 +59,13 @@ static void wake_node(void *data)
 
 static void on_barrier(uv_timer_t *handle);
 
-/* Before the loop sleeps: what was queued for peers goes out in one write each. */
 static void round_end(struct node *node)
 {
     if (node->consensus == NULL || node->stop == STOP_CLOSE) {
         return;
     }
-    ledger_thread_stored(node->ledger_thread, consensus_last_stored(node->consensus));
     node_barrier_issue(node);
-    forward_flush(node);
+    node_flush(node);
     if (node_barrier_wait_ns(node) != PIPELINE_FULL &&
         !uv_is_active((uv_handle_t *)&process.barrier)) {
         (void)uv_timer_start(&process.barrier, on_barrier, 1, 0); /* its shortest delay */

@@ -90,6 +90,13 @@ void node_work(struct node *node)
     node_inbox(node);
 }
 
+void node_flush(struct node *node)
+{
+    ledger_thread_stored(node->ledger_thread, consensus_last_stored(node->consensus));
+    confirm_flush(node);
+    forward_flush(node);
+}
+
 void node_tick(struct node *node, uint64_t now_ns)
 {
     handover_tick(node, now_ns);
@@ -141,6 +148,9 @@ static void item_handle(struct node *node, uint32_t peer, bool is_member,
         if (confirm_leader_disputed(node)) {
             diverge_outvoted(node, "a response of this node");
         }
+        break;
+    case LINK_FLUSHED:
+        consensus_hear_flushed(node->consensus, peer, &item->flushed);
         break;
     case LINK_LOG:
         told_on_log(node, peer, &item->log);

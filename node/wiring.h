@@ -12,6 +12,8 @@ enum status MUST_CHECK node_prepare(struct node *node, const struct config *conf
 void node_release(struct node *node);
 /* Events and calls, while all parts are open. */
 void node_work(struct node *node);
+/* Before the loop sleeps: what was queued for peers goes out in one write each. */
+void node_flush(struct node *node);
 /* Each TICK_MS, while all parts are open. */
 void node_tick(struct node *node, uint64_t now_ns);
 /* What consensus calls; its data is the node. */

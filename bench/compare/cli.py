@@ -21,8 +21,8 @@ MEASURING = {"build", "dir", "store"}
 NAMED = MEASURING | {"list", "rounds", "seconds"}
 # The options that have an effect on each command.
 OPTIONS = {
-    "loads": NAMED | {"confirm", "against"}, "network": NAMED | {"confirm", "against"},
-    "postgres": NAMED | {"confirm"}, "tigerbeetle": NAMED | {"confirm", "program"},
+    "loads": NAMED | {"unconfirmed", "against"}, "network": NAMED | {"unconfirmed", "against"},
+    "postgres": NAMED, "tigerbeetle": NAMED | {"program"},
     "operations": NAMED | {"size"}, "upgrade": MEASURING | {"payments", "against"},
     "scale": MEASURING | {"payments", "single", "rounds", "seconds"},
     "report": {"store"}, "publish": {"store"},
@@ -55,8 +55,8 @@ def parser():
     made.add_argument("--against", type=os.path.abspath,
                       help="another build, for loads, network or upgrade")
     made.add_argument("--program", type=os.path.abspath, help="TigerBeetle's, for tigerbeetle")
-    made.add_argument("--confirm", action="store_true",
-                      help="set confirm_results for --build, but not for --against")
+    made.add_argument("--unconfirmed", action="store_true",
+                      help="turn confirm_results off for --against")
     made.add_argument("--dir", default="/tmp", help="on the disk that is to be measured")
     made.add_argument("--store", default=STORE, help="where results are kept as JSON")
     group = made.add_argument_group("options of operations")
@@ -112,8 +112,7 @@ def paired(options, command):
     if any(load.round_trip_ms or load.flush_ms for load in wanted):
         payledger.helpers(options.build)  # fails now rather than after the first loads
     with contextlib.closing(workspace.Workspace(options.dir)) as space:
-        top = "confirm_results = true" if options.confirm else ""
-        makers = {pairs.OURS: lambda: payledger.Payledger(space, options.build, top=top)}
+        makers = {pairs.OURS: lambda: payledger.Payledger(space, options.build)}
         if options.what == "postgres":
             makers[pairs.OTHER] = lambda: postgres.Postgres(space)
         elif options.what == "tigerbeetle":
@@ -121,8 +120,9 @@ def paired(options, command):
             makers[pairs.NO_HISTORY] = lambda: tigerbeetle.Tigerbeetle(space, options.program,
                                                                        history=False)
         elif options.against:
+            top = "confirm_results = false" if options.unconfirmed else ""
             makers[pairs.OTHER] = lambda: payledger.Payledger(space, options.against, label="other",
-                                                              client=options.build)
+                                                              client=options.build, top=top)
         done = rounds.new_report(options.what, space, options.build, command)
         done.update(seconds=options.seconds or PAIR_SECONDS, pairs=options.rounds or PAIRS)
         if options.what == "tigerbeetle":

@@ -76,16 +76,16 @@ class Options(unittest.TestCase):
                 ("run postgres", "--against BUILD"), ("run loads", "--size full"),
                 ("run loads", "--payments 5"), ("run loads", "--rounds 0"),
                 ("run loads", "nothing"), ("run network", "--program BUILD"),
-                ("run network death", "--seconds 1"), ("run scale", "--confirm"),
+                ("run network death", "--seconds 1"), ("run scale", "--unconfirmed"),
                 ("run scale", "alone"), ("run scale --single", "--rounds 2"),
-                ("run upgrade --against BUILD", "--single"), ("run operations", "--confirm"),
+                ("run upgrade --against BUILD", "--single"), ("run operations", "--unconfirmed"),
                 ("run operations tls", "--idle 5"), ("run publish", "--build BUILD"),
                 ("size lists", "--days 1"), ("size accounts", "--convert BUILD"),
                 ("credit --load expiry", "--pairs 7"), ("credit --load spend", "--grants 2")):
             self.ends(f"{command} {option}", 1 if option == "nothing" else 2, option.split()[0])
 
     def test_options_with_an_effect_are_accepted(self):
-        for command in (*MEASURING, "run loads alone --confirm --against BUILD --pairs 2",
+        for command in (*MEASURING, "run loads alone --unconfirmed --against BUILD --pairs 2",
                         "run operations --idle 5 --trace 5 --payments 5 --size quick",
                         "size dates --days 0 --convert BUILD", "credit --pairs 1 --grants 1"):
             self.ends(command, "started")

@@ -43,14 +43,18 @@ static void announce_to(struct consensus *consensus, unsigned place)
     announce_send(consensus, &message);
 }
 
+/* A follower that deduces the commit is told all the same while its disk keeps it waiting. */
 void consensus_announce(struct consensus *consensus, uint32_t peer)
 {
     if (consensus->closing || consensus_role(consensus) != ROLE_LEADER) {
         return;
     }
-    const struct raft_configuration *members = &consensus->raft->configuration;
-    for (unsigned i = 0; i < members->n && i < MEMBERS_MAX; i++) {
-        if (peer == 0 || consensus_number(members->servers[i].id) == peer) {
+    const struct raft *raft = consensus->raft;
+    for (unsigned i = 0; i < raft->configuration.n && i < MEMBERS_MAX; i++) {
+        const raft_id id = raft->configuration.servers[i].id;
+        if (consensus_number(id) == peer &&
+            (!deduce_covers(consensus, i, raft->commit_index) ||
+             consensus_acknowledged_end(consensus, id).index < raft->commit_index)) {
             announce_to(consensus, i);
         }
     }
@@ -58,8 +62,14 @@ void consensus_announce(struct consensus *consensus, uint32_t peer)
 
 void announce_commit(struct consensus *consensus)
 {
-    if (consensus->announces_commits &&
-        consensus->raft->commit_index == consensus_last_index(consensus)) {
-        consensus_announce(consensus, 0);
+    const struct raft *raft = consensus->raft;
+    if (!consensus->announces_commits || consensus_role(consensus) != ROLE_LEADER ||
+        raft->commit_index != consensus_last_index(consensus)) {
+        return;
+    }
+    for (unsigned i = 0; i < raft->configuration.n && i < MEMBERS_MAX; i++) {
+        if (!deduce_covers(consensus, i, raft->commit_index)) {
+            announce_to(consensus, i);
+        }
     }
 }

@@ -220,6 +220,20 @@ static unsigned flow_send_pieces(struct flow *flow, struct raft_io *io,
     return sent;
 }
 
+/* raft learns with the next flow_answer that the message was not sent. */
+static int flow_drop(struct flow *flow, struct raft_io_send *outer, raft_io_send_cb done)
+{
+    struct flow_request *request = malloc(sizeof *request);
+    if (request == NULL) {
+        return RAFT_NOMEM;
+    }
+    request->outer = outer;
+    request->done = done;
+    list_init(&request->node);
+    list_push(&flow->dropped, &request->node);
+    return 0;
+}
+
 static int flow_send(struct raft_io *io, struct raft_io_send *outer,
                      const struct raft_message *message, raft_io_send_cb done)
 {
@@ -227,6 +241,9 @@ static int flow_send(struct raft_io *io, struct raft_io_send *outer,
     const struct raft_append_entries *append = &message->append_entries;
     if (message->type == RAFT_REQUEST_VOTE || message->type == RAFT_REQUEST_VOTE_RESULT) {
         return flow_vote_send(flow, io, outer, message, done);
+    }
+    if (consensus_of(io)->deduce.is_delivering) {
+        return flow_drop(flow, outer, done);
     }
     if (message->type != RAFT_APPEND_ENTRIES || append->n_entries == 0) {
         return flow_pass(flow, io, outer, message, done);

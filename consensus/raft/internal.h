@@ -34,6 +34,15 @@ struct contradicted {
     uint32_t looks; /* that found it, since a leader spoke that does not */
 };
 
+/* Commits that a follower knows before its leader (deduce.c). */
+struct deduce {
+    struct consensus_flushed told[MEMBERS_MAX]; /* as a leader, by the places of the members */
+    struct consensus_end told_last;
+    struct consensus_end heard; /* as a follower */
+    struct consensus_end done;  /* the last commit that raft was given */
+    bool is_delivering;         /* raft's reply to it is not sent */
+};
+
 struct consensus {
     struct consensus_callbacks callbacks;
     void *data;
@@ -72,6 +81,7 @@ struct consensus {
 
     bool announces_commits;
     raft_index announced[MEMBERS_MAX]; /* the last commit that was sent to each member */
+    struct deduce deduce;
 
     struct consensus_end vote_floor; /* of consensus_restrict_vote */
     struct heed heed;
@@ -121,6 +131,12 @@ void committed_look(struct consensus *consensus);
 void announce_commit(struct consensus *consensus);
 /* Sends a message that owns no memory, past libraft. It may be lost. */
 void announce_send(struct consensus *consensus, const struct raft_message *message);
+
+/* ---- deduce.c */
+/* Does the member in this place know the entry to be committed once it has flushed it? */
+bool deduce_covers(const struct consensus *consensus, unsigned place, raft_index index);
+/* On a follower: applies what both its disk and the leader's have. From outside of raft's calls. */
+void deduce_commit(struct consensus *consensus);
 
 /* ---- changes.c */
 /* So many of a message's entries may be sent together. */

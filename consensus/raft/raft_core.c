@@ -197,6 +197,7 @@ void consensus_watch(struct consensus *consensus)
     if (!consensus->closing) {
         consensus_try_resign(consensus);
         announce_commit(consensus);
+        deduce_commit(consensus);
     }
 }
 

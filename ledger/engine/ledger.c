@@ -270,7 +270,14 @@ enum status ledger_query(struct ledger *ledger, const struct query *query, struc
 
 uint64_t ledger_told(const struct ledger *ledger)
 {
-    return tail_seq(ledger->tail);
+    const uint64_t seq = tail_seq(ledger->tail);
+    const uint64_t confirmed = tail_confirmed(ledger->tail);
+    return seq < confirmed ? seq : confirmed;
+}
+
+void ledger_events_confirm(struct ledger *ledger, uint64_t seq)
+{
+    tail_confirm(ledger->tail, seq);
 }
 
 uint64_t ledger_told_bytes(const struct ledger *ledger)

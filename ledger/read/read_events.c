@@ -502,7 +502,8 @@ static enum status event_look_beyond(struct run *run, struct trail *trail, uint6
     return status == STATUS_OK ? event_look(run, within ? seq : end, last) : status;
 }
 
-static enum status oldest_first(struct run *run, struct trail *trail, struct event_cursor *last)
+static enum status oldest_first(struct run *run, struct trail *trail, uint64_t confirmed,
+                                struct event_cursor *last)
 {
     if (run->query->live && tail_awaits_erasure(run->tail, last->seq, run->position->seq) &&
         !MUTANT("ring-serves-erased")) {
@@ -510,7 +511,8 @@ static enum status oldest_first(struct run *run, struct trail *trail, struct eve
         return STATUS_OK;
     }
     enum status status = STATUS_OK;
-    uint64_t until_seq = run->query->live ? run->query->until_seq : SEQ_MAX;
+    uint64_t until_seq =
+        run->query->live && run->query->until_seq < confirmed ? run->query->until_seq : confirmed;
     if (run->query->catches_up && trail->count == 0 &&
         last->seq + FEED_PAST_RECORDS_MAX < until_seq) {
         until_seq = last->seq + FEED_PAST_RECORDS_MAX;
@@ -523,7 +525,8 @@ static enum status oldest_first(struct run *run, struct trail *trail, struct eve
         status = tail_tell_on(run, until_seq, last);
         /* A page that is full must not look like all that there is. */
         struct decision next;
-        if (run_full(run) && run_tail_decision(run, last->seq + 1, &next)) {
+        if (run_full(run) && last->seq < confirmed &&
+            run_tail_decision(run, last->seq + 1, &next)) {
             state_tell(run, &next);
         }
     }
@@ -548,10 +551,27 @@ static enum status newest_first(struct run *run, struct trail *trail, struct eve
     return status;
 }
 
+/* The answer is of the confirmed state, in which the time of `to` may not have come yet. */
+static enum status unconfirmed_hide(struct run *run, uint64_t confirmed)
+{
+    if (run->head.seq <= confirmed) {
+        return STATUS_OK;
+    }
+    if (run->query->to.kind != POINT_NOW) {
+        run->head.unreached = UNREACHED_TO;
+        run->head.code = run->query->final ? CODE_POINT_NOT_REACHED : CODE_OK;
+    }
+    return run_past_begin(run, &(struct point){.kind = POINT_SEQ, .seq = confirmed});
+}
+
 static enum status events_walk(struct run *run, struct event_cursor *last)
 {
     const struct query *query = run->query;
-    enum status status = STATUS_OK;
+    const uint64_t confirmed = run->tail != NULL ? tail_confirmed(run->tail) : SEQ_MAX;
+    enum status status = unconfirmed_hide(run, confirmed);
+    if (run->head.code != CODE_OK) {
+        return status;
+    }
     buffer_init(&run->takers, query->filters_count * (size_t)VARINT128_BYTES_MAX);
     for (uint32_t i = 0; i < query->filters_count && status == STATUS_OK; i++) {
         if (query->filters[i] != NULL) {
@@ -564,8 +584,8 @@ static enum status events_walk(struct run *run, struct event_cursor *last)
         status = trail_open(run, last->seq, &trail);
     }
     if (status == STATUS_OK) {
-        status =
-            query->oldest_first ? oldest_first(run, &trail, last) : newest_first(run, &trail, last);
+        status = query->oldest_first ? oldest_first(run, &trail, confirmed, last)
+                                     : newest_first(run, &trail, last);
     }
     buffer_deinit(&run->takers);
     return status;
@@ -585,7 +605,7 @@ enum status run_event_list(struct run *run)
     if (!run->query->begin_only) {
         status = events_walk(run, &last);
     }
-    if (status == STATUS_OK) {
+    if (status == STATUS_OK && run->head.code == CODE_OK) {
         event_cursor_write(run->answer, &last);
     }
     return status;

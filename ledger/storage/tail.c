@@ -30,6 +30,7 @@ enum { ID_BUCKET_BITS = 14 }; /* four records for each bucket in a full ring */
 struct tail {
     pthread_mutex_t lock;
     _Atomic uint64_t seq;         /* told */
+    _Atomic uint64_t confirmed;   /* of tail_confirm */
     _Atomic uint64_t erasure_seq; /* of the newest erasure */
     _Atomic uint64_t erased_seq;  /* the highest that any erasure has named */
     uint64_t first_seq;           /* the first that may be there */
@@ -54,6 +55,7 @@ enum status tail_open(struct tail **tail)
         return STATUS_NO_MEMORY;
     }
     pthread_mutex_init(&opened->lock, NULL);
+    opened->confirmed = SEQ_MAX;
     buffer_init(&opened->staged_records, TAIL_RING_BYTES);
     buffer_init(&opened->staged_accounts, TAIL_RING_BYTES);
     *tail = opened;
@@ -217,6 +219,16 @@ void tail_tell(struct tail *tail, uint64_t newest_seq, uint64_t accounts_count)
 uint64_t tail_seq(const struct tail *tail)
 {
     return atomic_load(&tail->seq);
+}
+
+void tail_confirm(struct tail *tail, uint64_t seq)
+{
+    atomic_store(&tail->confirmed, seq);
+}
+
+uint64_t tail_confirmed(const struct tail *tail)
+{
+    return atomic_load(&tail->confirmed);
 }
 
 uint64_t tail_bytes(struct tail *tail)

@@ -43,6 +43,9 @@ void tail_tell(struct tail *tail, uint64_t seq, uint64_t accounts_count);
 
 /* The newest seq that was told. */
 uint64_t tail_seq(const struct tail *tail);
+/* No query shows an event after this seq, whether from here or from the file. At first: SEQ_MAX. */
+void tail_confirm(struct tail *tail, uint64_t seq);
+uint64_t tail_confirmed(const struct tail *tail);
 /* The seq of the newest erasure; 0: none since the tail was opened. */
 uint64_t tail_erasure_seq(const struct tail *tail);
 

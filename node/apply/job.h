@@ -42,7 +42,8 @@ struct job {
     uint32_t peer;     /* forwarded: who asked, and its ticket */
     uint64_t ticket;
     struct list reads;   /* barrier: the jobs that wait for it */
-    uint64_t min_seq;    /* read, scan */
+    uint64_t min_seq;    /* read, scan; the least that a timeless barrier yields */
+    uint64_t events_seq; /* a list of events also waits until this seq is confirmed */
     uint64_t ticket_out; /* while forwarded to the leader, or while confirmations are awaited */
     /* For a timeless barrier at the leader (node/request/read_index.h). */
     struct {

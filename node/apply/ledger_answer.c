@@ -104,6 +104,15 @@ static bool payment_is_missing(const struct call *call)
            head.code == CODE_NOT_FOUND && !MUTANT("read-not-found-unlogged");
 }
 
+/* The flag is set before the second look, so that no confirmation passes unnoticed. */
+static bool events_are_confirmed(struct ledger_thread *thread, const struct job *job)
+{
+    if (job->events_seq > ledger_told(thread->options.ledger)) {
+        atomic_store(&thread->awaits_confirmed, true);
+    }
+    return job->events_seq <= ledger_told(thread->options.ledger);
+}
+
 static void read_answer(struct ledger_thread *thread, struct job *job)
 {
     struct call *call = job->call;
@@ -112,6 +121,10 @@ static void read_answer(struct ledger_thread *thread, struct job *job)
     if (job->kind == JOB_SCAN && !call->query.live &&
         job->min_seq > ledger_written(thread->options.ledger).seq) {
         list_push(&thread->scans, &job->node);
+        return;
+    }
+    if (job->events_seq > 0 && !events_are_confirmed(thread, job)) {
+        list_push(&thread->unconfirmed, &job->node);
         return;
     }
     if (job->kind == JOB_READ) {
@@ -204,6 +217,10 @@ void ledger_deadlines_look(struct ledger_thread *thread, uint64_t now_ns)
 void ledger_read_take(struct ledger_thread *thread, struct job *job)
 {
     list_push(&thread->deadlines, &job->deadline_node);
+    const struct query *query = &job->call->query;
+    if (query->kind == QUERY_EVENT_LIST && !query->begin_only && !MUTANT("events-end-early")) {
+        job->events_seq = job->min_seq;
+    }
     /* A postponed commit must not make a stale list any older. */
     const uint64_t seq = ledger_position(thread->options.ledger).seq;
     if (job->kind == JOB_SCAN && job->min_seq < seq &&
@@ -234,7 +251,7 @@ bool ledger_barrier_pass(struct ledger_thread *thread, struct job *barrier)
     const struct position position =
         MUTANT("read-seq-published") ? thread->published : ledger_position(ledger);
     barrier->request.code = CODE_OK;
-    barrier->request.seq = position.seq;
+    barrier->request.seq = position.seq > barrier->min_seq ? position.seq : barrier->min_seq;
     barrier->request.term = position.term;
     barrier->request.time_ns = MUTANT("read-time-unlogged") ? now_ns : position.time_ns;
     atomic_fetch_sub(ledger_queued_with(thread, barrier), barrier->cost);
@@ -256,6 +273,7 @@ void ledger_reads_end(struct ledger_thread *thread)
     }
     seq_wait_reach(&thread->applied, UINT64_MAX, &thread->readable);
     list_move_all(&thread->readable, &thread->scans);
+    list_move_all(&thread->readable, &thread->unconfirmed);
     for (struct list *node = list_pop(&thread->readable); node != NULL;
          node = list_pop(&thread->readable)) {
         struct job *job = CONTAINER_OF(node, struct job, node);

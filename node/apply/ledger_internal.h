@@ -36,6 +36,8 @@ struct ledger_thread {
     /* Wall - monotonic, read once per epoch: log time must not jump. Others only read it. */
     _Atomic int64_t clock_offset_ns;
     _Atomic bool stopping;
+    /* `unconfirmed` may have jobs. */
+    _Atomic bool awaits_confirmed;
     pthread_mutex_t lock; /* guards published */
     struct position published;
     /* Only the thread itself touches what follows. */
@@ -44,6 +46,7 @@ struct ledger_thread {
     /* Reads and scans wait for the applied state, then for their turn; scans also for a commit. */
     struct seq_wait applied;
     struct list readable, scans;
+    struct list unconfirmed; /* lists of events that wait for ledger_thread_confirm */
     uint64_t epoch;
     bool in_epoch;
     struct pipeline pipeline; /* entries given to the core and neither applied nor dropped */

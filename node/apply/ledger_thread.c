@@ -8,6 +8,7 @@
  */
 #include "node/apply/ledger_internal.h"
 
+#include "base/mutant.h"
 #include "base/system/log.h"
 #include "base/system/process.h"
 #include "ledger/model/level.h"
@@ -33,7 +34,8 @@ enum work_kind {
     WORK_EPOCH_BEGIN,
     WORK_EPOCH_END,
     WORK_DURABLE,
-    WORK_DIGEST
+    WORK_DIGEST,
+    WORK_CONFIRMED
 };
 
 /* Everything but WORK_SUBMIT, which is the job itself. */
@@ -215,6 +217,9 @@ static void work_do(struct ledger_thread *thread, struct list *item, struct list
         return; /* kept until the flush */
     case WORK_DIGEST:
         work_digest(thread, work);
+        break;
+    case WORK_CONFIRMED:
+        list_move_all(&thread->readable, &thread->unconfirmed);
         break;
     }
     free(work);
@@ -468,11 +473,15 @@ enum status ledger_thread_open(struct ledger_thread **out,
     fair_queue_init(&thread->reads);
     seq_wait_init(&thread->applied, ledger_position(options->ledger).seq);
     list_init(&thread->scans);
+    list_init(&thread->unconfirmed);
     list_init(&thread->events);
     list_init(&thread->todo);
     list_init(&thread->durable);
     thread->pace.ended_ns = clock_monotonic_ns(options->clock);
     thread->published = ledger_position(options->ledger);
+    if (options->confirms) {
+        ledger_events_confirm(options->ledger, 0);
+    }
     enum status status = queue_init(&thread->queue, NODE_REQUESTS_MAX, NULL, NULL);
     if (status != STATUS_OK) {
         free(thread);
@@ -553,6 +562,14 @@ void ledger_thread_apply(struct ledger_thread *thread, uint64_t index, const uin
         work_send(thread, work);
     } else {
         queue_push_quietly(&thread->queue, &work->queued.node, size);
+    }
+}
+
+void ledger_thread_confirm(struct ledger_thread *thread, uint64_t seq)
+{
+    ledger_events_confirm(thread->options.ledger, MUTANT("events-unconfirmed") ? SEQ_MAX : seq);
+    if (atomic_exchange(&thread->awaits_confirmed, false)) {
+        work_send(thread, work_make(WORK_CONFIRMED, 0));
     }
 }
 

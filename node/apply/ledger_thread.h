@@ -96,6 +96,9 @@ void ledger_thread_submit(struct ledger_thread *thread, struct job *job);
 void ledger_thread_apply(struct ledger_thread *thread, uint64_t index, const uint8_t *bytes,
                          size_t size);
 
+/* With `confirms`: a quorum has decided alike up to this seq, so its events may be shown. */
+void ledger_thread_confirm(struct ledger_thread *thread, uint64_t seq);
+
 /* Outside an epoch: sets the feature level, if the ledger is still at this seq. */
 void ledger_thread_level_set(struct ledger_thread *thread, uint64_t seq, uint32_t level);
 

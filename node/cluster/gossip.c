@@ -73,7 +73,7 @@ static void status_send(struct node *node, uint64_t now_ns)
     status->flags =
         (uint8_t)(PEER_ADOPTS_LEVEL | PEER_READ_INDEX | (node->storage.low ? PEER_LOW_STORAGE : 0) |
                   (node->stop != STOP_NO ? PEER_STOPPING : 0));
-    status->flags |= node->confirm != NULL ? PEER_CONFIRMS : 0;
+    status->flags |= node->confirm != NULL ? PEER_CONFIRMS | PEER_DEDUCES : 0;
     status->leader = node->leader;
     status->term = node->term;
     status->seq = position.seq;
@@ -302,6 +302,7 @@ static void problems_refresh(struct node *node, uint64_t now_ns, struct cluster_
                                .now_ns = now_ns,
                                .wall_ns = clock_wall_ns(node->clock),
                                .disk_reserve_bytes = node->config->disk_reserve_bytes,
+                               .confirms = node->confirm != NULL,
                                .has_users = position.users_count > 0};
     scrubber_stranded_text(node->scrubber, now.stranded, sizeof(now.stranded));
     status->closed = position.closed;

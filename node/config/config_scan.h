@@ -27,7 +27,7 @@
     NUMBER(workers, 4, 1, WORKERS_MAX)                                                             \
     NUMBER(session_requests, SESSION_REQUESTS_MAX, 1, SESSION_REQUESTS_MAX)                        \
     NUMBER(request_timeout_ms, REQUEST_TIMEOUT_MS, 100, 60000)                                     \
-    SWITCH(confirm_results, false)                                                                 \
+    SWITCH(confirm_results, true)                                                                  \
     NUMBER(preferred_leader, 0, 0, NODE_ID_MAX)                                                    \
     LIST(origins)                                                                                  \
     SWITCH(insecure_open, false)                                                                   \

@@ -194,7 +194,9 @@ static int64_t wrong_result(const struct seen *seen, const struct cluster_node *
     }
     append(text, PROBLEM_TEXT_BYTES, "a quorum overruled the leader at ");
     moment_append(text, PROBLEM_TEXT_BYTES, seen, last_s * NS_PER_SECOND);
-    append(text, PROBLEM_TEXT_BYTES, ": responses may have been wrong; the logs have the ids");
+    append(text, PROBLEM_TEXT_BYTES, ": %s; the logs have the ids",
+           seen->now->confirms ? "check that node's disk and memory"
+                               : "responses may have been wrong");
     return last_s != 0 && seen->now->wall_ns / NS_PER_SECOND - last_s < WRONG_RESULT_S ? 1 : 0;
 }
 

@@ -60,6 +60,7 @@ struct problems_now {
     uint64_t now_ns; /* monotonic */
     int64_t wall_ns;
     uint64_t disk_reserve_bytes;
+    bool confirms; /* confirm_results */
     bool has_users;
     char stranded[PROBLEM_TEXT_BYTES]; /* the credit that refused expiries have left; "": none */
 };

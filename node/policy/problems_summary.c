@@ -71,6 +71,23 @@ static uint32_t voters_left(const struct cluster_status *status)
     return count;
 }
 
+/* With confirm_results, a response needs a quorum of these. 0: no leader is heard. */
+static uint32_t voters_confirming(const struct cluster_status *status)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        const struct cluster_node *node = &status->nodes[i];
+        count += node->votes && node->reachable && !node->lags ? 1 : 0;
+    }
+    return count;
+}
+
+static bool lacks_confirmation(const struct problems_now *now, const struct cluster_status *status)
+{
+    const uint32_t count = voters_confirming(status);
+    return now->confirms && count > 0 && count <= status->members / 2;
+}
+
 static void missing_write(const struct seen *seen, char *text)
 {
     for (uint32_t i = 0; i < seen->status->nodes_count; i++) {
@@ -126,6 +143,11 @@ static void stopped_write(const struct seen *seen, char *text)
             append(text, SUMMARY_BYTES,
                    " Or node %u is cut off and the others still run: query them.", status->node);
         }
+    } else if (lacks_confirmation(seen->now, status)) {
+        append(text, SUMMARY_BYTES,
+               "Too few ledgers keep up with the leader to confirm results: if that lasts, check "
+               "the disk of each node that is catching up.");
+        missing_write(seen, text);
     } else if (leader == NULL || !leader->reachable || !leader->refuses) {
         append(text, SUMMARY_BYTES, "The nodes are electing a leader.");
         if (status->up < status->members) {
@@ -163,6 +185,7 @@ void summary_count(struct problems *problems, const struct problems_now *now,
     status->wall_ns = now->wall_ns;
     const uint32_t left = voters_left(status);
     status->members = now->voters > left ? now->voters : left;
+    status->payments_accepted = status->payments_accepted && !lacks_confirmation(now, status);
     status->up = 0;
     for (uint32_t i = 0; i < status->nodes_count; i++) {
         struct cluster_node *node = &status->nodes[i];

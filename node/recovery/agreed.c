@@ -77,6 +77,11 @@ uint64_t agreed_index(const struct node *node)
     return node->agreed->newest.index;
 }
 
+uint64_t agreed_seq(const struct node *node)
+{
+    return node->agreed->newest.seq;
+}
+
 static void newest_raise(struct agreement *agreed, const struct position *position)
 {
     if (position->index >= agreed->newest.index) {

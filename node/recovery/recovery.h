@@ -176,6 +176,7 @@ void agreed_on_format(void *data, uint32_t format);
 /* Has a quorum of voters reported this ledger's history up to `seq`, which is applied here? */
 bool agreed_covers(const struct node *node, uint64_t seq);
 uint64_t agreed_index(const struct node *node);
+uint64_t agreed_seq(const struct node *node);
 /* Durably records a position of this ledger as agreed, and as the one that the log continues. It
  * waits for the disk, so it is for a start or an operator's command. */
 void agreed_store(struct node *node, const struct position *position);

@@ -1,10 +1,13 @@
 /*
  * Each node reports its position after every entry. A digest covers all earlier records, so a
- * report that matches this node's own history confirms everything up to it.
+ * report that matches this node's own history confirms everything up to it. Only a report for which
+ * a response may wait gets a message of its own at once. The others wait for company, or for the
+ * next tick.
  */
 #include "node/request/confirm.h"
 
 #include "base/mutant.h"
+#include "node/recovery/recovery.h"
 #include "node/request/request.h"
 
 #include <stdlib.h>
@@ -13,6 +16,7 @@ struct witness {
     struct link_applied newest;
     struct link_applied waiting; /* the oldest report that is ahead of this node; seq 0: none */
     struct link_applied agreed;  /* the newest report that matched */
+    bool is_told;                /* it was sent this node's newest report */
 };
 
 struct confirm {
@@ -22,6 +26,7 @@ struct confirm {
     uint64_t history_count;
     struct witness peers[NODES_MAX]; /* in the places of node->peers */
     uint64_t tell_at_ns;
+    uint64_t seq; /* a quorum has decided alike up to here */
 };
 
 enum status confirm_open(struct node *node)
@@ -35,6 +40,33 @@ enum status confirm_open(struct node *node)
     }
     list_init(&node->confirm->jobs);
     return STATUS_OK;
+}
+
+/* ---- events -------------------------------------------------------------------------------- */
+
+static bool quorum_has(const struct node *node, uint64_t seq)
+{
+    uint32_t count = node->votes ? 1 : 0;
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        count += !node->peers[i].is_guest && node->confirm->peers[i].agreed.seq >= seq;
+    }
+    return count > node_voters(node) / 2;
+}
+
+/* The agreed position stands in where reports are not compared: after a start, or far behind. */
+static void events_release(struct node *node)
+{
+    struct confirm *confirm = node->confirm;
+    uint64_t seq = agreed_seq(node) > confirm->seq ? agreed_seq(node) : confirm->seq;
+    for (uint32_t i = 0; i <= node->peers_count; i++) {
+        const uint64_t reached =
+            i < node->peers_count ? confirm->peers[i].agreed.seq : confirm->own.seq;
+        seq = reached > seq && quorum_has(node, reached) ? reached : seq;
+    }
+    if (seq > confirm->seq) {
+        confirm->seq = seq;
+        ledger_thread_confirm(node->ledger_thread, seq);
+    }
 }
 
 /* ---- responses ----------------------------------------------------------------------------- */
@@ -124,6 +156,7 @@ void confirm_answer(struct node *node, struct job *job, uint32_t source)
 void confirm_link_down(struct node *node, uint32_t peer)
 {
     if (node->confirm != NULL) {
+        witness_of(node, peer)->is_told = false;
         respond_all(node, peer, 0);
     }
 }
@@ -163,11 +196,37 @@ static void compare(const struct confirm *confirm, struct witness *peer)
     }
 }
 
-static void tell(struct node *node)
+void confirm_tell(struct node *node, uint32_t peer)
 {
-    const struct link_item item = {.kind = LINK_APPLIED, .applied = node->confirm->own};
-    for (uint32_t i = 0; i < node->peers_count; i++) {
-        peer_item(node, node->peers[i].id, &item);
+    if (node->confirm != NULL && !witness_of(node, peer)->is_told) {
+        const struct link_item item = {.kind = LINK_APPLIED, .applied = node->confirm->own};
+        witness_of(node, peer)->is_told = node_peer(node, peer)->link_up;
+        peer_item(node, peer, &item);
+    }
+}
+
+/*
+ * The leader reports with its answers. A voter among three needs no other report, because it and
+ * the leader are a quorum.
+ */
+static bool waits_for_report(const struct node *node, const struct peer_state *peer)
+{
+    return node->role != ROLE_LEADER &&
+           (peer->id == node->leader || peer->is_guest || node_voters(node) > 3);
+}
+
+void confirm_flush(struct node *node)
+{
+    for (uint32_t i = 0; node->confirm != NULL && i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        struct link_item item = {.kind = LINK_FLUSHED};
+        if ((peer->status.flags & PEER_DEDUCES) != 0 && peer->answers &&
+            consensus_tell_flushed(node->consensus, peer->id, &item.flushed)) {
+            peer_item(node, peer->id, &item);
+        }
+        if (peer->out.size > 0 || waits_for_report(node, peer)) {
+            confirm_tell(node, peer->id);
+        }
     }
 }
 
@@ -187,10 +246,11 @@ void confirm_on_entry(struct node *node, const struct position *position, bool d
     if (moved) {
         confirm->history[confirm->history_count++ % CONFIRM_DIGESTS_KEPT] = *own;
     }
-    tell(node);
     for (uint32_t i = 0; i < node->peers_count; i++) {
+        confirm->peers[i].is_told = false;
         compare(confirm, &confirm->peers[i]);
     }
+    events_release(node);
     respond_first(node);
 }
 
@@ -200,6 +260,7 @@ void confirm_on_applied(struct node *node, uint32_t peer, const struct link_appl
         struct witness *witness = witness_of(node, peer);
         witness->newest = *applied;
         compare(node->confirm, witness);
+        events_release(node);
         respond_first(node);
     }
 }
@@ -215,11 +276,21 @@ void confirm_on_status(struct node *node, uint32_t peer, const struct link_statu
 
 void confirm_tick(struct node *node, uint64_t now_ns)
 {
-    if (node->confirm != NULL && now_ns >= node->confirm->tell_at_ns) {
-        node->confirm->tell_at_ns = now_ns + (uint64_t)STATUS_PERIOD_MS * 1000000;
-        if (node->stop != STOP_CLOSE) {
-            tell(node); /* a link that was down has lost reports */
+    struct confirm *confirm = node->confirm;
+    if (confirm == NULL) {
+        return;
+    }
+    const bool is_due = now_ns >= confirm->tell_at_ns;
+    if (node->stop != STOP_CLOSE) {
+        for (uint32_t i = 0; i < node->peers_count; i++) {
+            /* A full link drops reports. */
+            confirm->peers[i].is_told = confirm->peers[i].is_told && !is_due;
+            confirm_tell(node, node->peers[i].id);
         }
+        events_release(node);
+    }
+    if (is_due) {
+        confirm->tell_at_ns = now_ns + (uint64_t)STATUS_PERIOD_MS * 1000000;
         respond_all(node, 0, now_ns);
     }
 }

@@ -1,7 +1,8 @@
 /*
  * confirm_results: a response to a write waits until a quorum has applied the write with the same
  * digest, and has not disputed its checks (ledger/engine/check.c). The node that made the response
- * must be in that quorum. Without the setting, these functions hold nothing back.
+ * must be in that quorum. Events wait for such a quorum too. Without the setting, these functions
+ * hold nothing back.
  */
 #ifndef NODE_CONFIRM_H
 #define NODE_CONFIRM_H
@@ -18,6 +19,10 @@ void confirm_answer(struct node *node, struct job *job, uint32_t source);
 
 /* This node has applied an entry. */
 void confirm_on_entry(struct node *node, const struct position *position, bool disputed);
+/* Sends the peer this node's newest report, unless it has it. Before each answer to that peer. */
+void confirm_tell(struct node *node, uint32_t peer);
+/* Before the links are flushed: adds what cannot wait, and what has company. */
+void confirm_flush(struct node *node);
 void confirm_on_applied(struct node *node, uint32_t peer, const struct link_applied *applied);
 /* A peer without the setting confirms through its status messages. */
 void confirm_on_status(struct node *node, uint32_t peer, const struct link_status *status);

@@ -472,9 +472,13 @@ void forward_answer(struct node *node, struct job *job, enum code code)
         item.bytes = (struct text){(const char *)request->outcomes.data, request->outcomes.size};
     }
     const struct peer_state *peer = node_peer(node, job->peer);
-    if (code == CODE_OK && job->kind == JOB_BARRIER && request->seq > peer->status.seq) {
-        consensus_announce(node->consensus, job->peer); /* its reads wait for that seq */
+    /* Its reads wait until it has applied that seq, and so do responses that it must confirm. */
+    const bool waits = job->kind == JOB_BARRIER ? request->seq > peer->status.seq
+                                                : (peer->status.flags & PEER_CONFIRMS) != 0;
+    if (code == CODE_OK && waits) {
+        consensus_announce(node->consensus, job->peer);
     }
+    confirm_tell(node, job->peer);
     peer_item(node, job->peer, &item);
     job_free(job);
 }

@@ -123,13 +123,27 @@ static bool members_check(struct node *node, struct consensus_members *members)
     return may;
 }
 
+/*
+ * A follower may have shown entries that it knew to be committed before this leader did, so the
+ * reads wait for their seq too. False: that seq is not known.
+ */
+static bool deduced_cover(const struct node *node, struct job *barrier)
+{
+    const uint64_t index = consensus_deducible(node->consensus);
+    if (index <= consensus_last_applied(node->consensus) || MUTANT("read-behind-follower")) {
+        return true;
+    }
+    barrier->min_seq = consensus_stamp_at(node->consensus, index).seq;
+    return barrier->min_seq != 0;
+}
+
 bool read_index_take(struct node *node, struct job *barrier)
 {
     assert(barrier->kind == JOB_BARRIER && node->epoch_runs);
     struct read_index *state = node->read_index;
     struct consensus_members members;
     if (!barrier->is_timeless || barrier->read_index.was_tried || !members_check(node, &members) ||
-        !time_is_recent(node)) {
+        !time_is_recent(node) || !deduced_cover(node, barrier)) {
         return false;
     }
     barrier->read_index.was_tried = true;

@@ -442,6 +442,11 @@ static void body_write(struct buffer *out, const struct link_item *item)
         write_u64(out, item->applied.disputed_index);
         write_u64(out, item->applied.disputed_term);
         break;
+    case LINK_FLUSHED:
+        write_u64(out, item->flushed.follower);
+        write_u64(out, item->flushed.end.term);
+        write_u64(out, item->flushed.end.index);
+        break;
     case LINK_READ:
     case LINK_TERM_TELL:
         write_u64(out, item->ticket);
@@ -524,6 +529,11 @@ static void body_read(struct reader *reader, struct link_item *item)
         item->applied.disputed_index = read_u64(reader);
         item->applied.disputed_term = read_u64(reader);
         break;
+    case LINK_FLUSHED:
+        item->flushed.follower = read_u64(reader);
+        item->flushed.end.term = read_u64(reader);
+        item->flushed.end.index = read_u64(reader);
+        break;
     case LINK_READ:
     case LINK_TERM_TELL:
         item->ticket = read_u64(reader);
@@ -552,7 +562,7 @@ enum status link_item_read(struct reader *reader, struct link_item *item)
         return STATUS_PROTOCOL;
     }
     struct link_item read = {.kind =
-                                 kind <= LINK_HISTORY ? (enum link_item_kind)kind : LINK_UNKNOWN};
+                                 kind <= LINK_FLUSHED ? (enum link_item_kind)kind : LINK_UNKNOWN};
     struct reader body = reader_of(bytes, size);
     body_read(&body, &read);
     if (body.failed) {

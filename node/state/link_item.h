@@ -31,7 +31,8 @@ enum link_item_kind {
     LINK_READ = 13,     /* a LINK_REQUEST for a timeless barrier, with the sender's confirmation */
     LINK_TERM_ASK = 14, /* the leader asks for a confirmation */
     LINK_TERM_TELL = 15,
-    LINK_HISTORY = 16 /* before each status */
+    LINK_HISTORY = 16, /* before each status */
+    LINK_FLUSHED = 17  /* from the leader: how far its log is on its disk */
 };
 
 /* How far a node has applied the log (node/request/confirm.h). */
@@ -112,8 +113,9 @@ enum peer_flag {
     PEER_ADOPTS_LEVEL = 1, /* its ledger takes the feature level that log entries state */
     PEER_LOW_STORAGE = 2,  /* its disk or map is below the reserve */
     PEER_STOPPING = 4,
-    PEER_CONFIRMS = 8,   /* it sends LINK_APPLIED */
-    PEER_READ_INDEX = 16 /* it knows LINK_READ and LINK_TERM_ASK */
+    PEER_CONFIRMS = 8,    /* it sends LINK_APPLIED */
+    PEER_READ_INDEX = 16, /* it knows LINK_READ and LINK_TERM_ASK */
+    PEER_DEDUCES = 32     /* it wants LINK_FLUSHED */
 };
 
 struct link_status {
@@ -164,6 +166,7 @@ struct link_item {
     struct link_log log;
     struct link_history history;
     struct link_applied applied;
+    struct consensus_flushed flushed;
     struct scrub_finding finding;          /* FINDING_ASK */
     enum scrub_verdict verdict;            /* FINDING_TELL */
     struct client_share share;             /* SHARE */

@@ -69,7 +69,7 @@ async def follower_voids(run, raft=SHORT_LOG):
     cluster.start(2)
     await cluster.lead(1)
     client = await run.client(cluster, 1)
-    await client.call("payment.create", second)
+    await client.send("payment.create", second)  # no quorum confirms it yet
     await ledger.logged(2, "no majority agrees")
     return ledger, second["id"]
 
@@ -97,7 +97,7 @@ async def a_copy_of_the_faulty_follower_is_no_second_opinion(run):
 
 @case(120)
 async def a_copy_of_the_faulty_leader_pays_no_order_twice(run):
-    ledger, client = await node_3_left_behind(run, "confirm_results = true")
+    ledger, client = await node_3_left_behind(run)
     cluster = ledger.cluster
     orders = [payment(ledger.book.bank, ledger.account, 1, reference=name) for name in "abb"]
     await client.call("payment.create", orders[0])
@@ -228,7 +228,7 @@ async def an_agreed_history_corrects_the_backup(run):
 
 @case(150)
 async def a_backup_that_pays_an_id_twice_restores_all_before_it(run):
-    ledger, client = await node_3_left_behind(run, "confirm_results = true")
+    ledger, client = await node_3_left_behind(run)
     cluster, backup = ledger.cluster, Backup(ledger.cluster)
     twice, beside = (payment(ledger.book.bank, ledger.account, 1) for _ in range(2))
     standby = prepared(run, nodes=1)

@@ -123,8 +123,7 @@ async def the_runbooks_raise_no_false_alarm(run):
 
 @case(400, long_only=True)
 async def they_also_work_with_default_timers_and_state_transfers(run):
-    await runbooks(run, raft="snapshot_seconds = 10  snapshot_trailing = 256",
-                   top="confirm_results = true")
+    await runbooks(run, raft="snapshot_seconds = 10  snapshot_trailing = 256")
 
 
 @case(150)

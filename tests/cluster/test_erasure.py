@@ -523,7 +523,7 @@ async def follow_runbook(cluster, needles):
 @case(180)
 async def no_marker_or_salt_is_left_after_the_runbook(run):
     cluster, client = await books(run, nodes=3, raft="snapshot_seconds = 1",
-                                  top='confirm_results = true\nlog = "debug"')
+                                  top='log = "debug"')
     await cluster.lead(1)
     client = await run.client(cluster, 2)
     retries = await mark_every_record(run, cluster, client)

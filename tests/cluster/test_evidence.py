@@ -91,7 +91,7 @@ async def the_link_between_two_followers_counts(run):
 async def different_settings_are_a_notice(run):
     cluster = run.cluster(nodes=3)
     cluster.format()
-    text = "confirm_results = true\n" + cluster.config_text().replace("_ms = 25", "_ms = 30")
+    text = "confirm_results = false\n" + cluster.config_text().replace("_ms = 25", "_ms = 30")
     cluster.start(2, config=cluster.write_config(text, f"{cluster.dir}/2.conf"))
     cluster.start()
     await cluster.wait_leader()

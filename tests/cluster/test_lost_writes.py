@@ -1,9 +1,10 @@
 """A page of one node's ledger gets back older content while the cluster runs. The other nodes
-outvote that node, no money moves twice, and with confirm_results no response is wrong."""
+outvote that node, no money moves twice, and no response to a write and no event is wrong."""
 import asyncio
 import contextlib
 import glob
 import os
+import pathlib
 import re
 import uuid
 
@@ -11,12 +12,14 @@ from book import Book, posted
 from client import Lost, RpcError, payment
 from cluster import PATIENCE, wait_until
 from harness import case
+from health import shown
 from lmdb_pages import committed, lose_write
+from preload import preloaded
 from releases import THIRD, release_build
 
 REAL_TIMEOUTS = True
 
-CONFIRM = "confirm_results = true"
+UNCONFIRMED = "confirm_results = false"
 OUTVOTED = "differs from the majority's"
 CORRUPT = "the ledger's file is corrupt"
 REPAIRED = "the transferred ledger is intact"
@@ -131,7 +134,7 @@ async def a_hidden_id_does_not_pay_twice(run):
 
 @case(120)
 async def a_withdrawn_payment_is_found_by_missing(run):
-    shop = await Shop.open(run)
+    shop = await Shop.open(run, UNCONFIRMED)
     await shop.pay(shop.to_alice(1, reference="order 1"))
     await shop.lose("references", shop.to_alice(100, reference="order 2"))
     second = shop.to_alice(100, reference="order 2")
@@ -147,7 +150,7 @@ async def a_withdrawn_payment_is_found_by_missing(run):
 
 @case(120)
 async def a_confirmed_refund_is_not_paid_twice(run):
-    shop = await Shop.open(run, CONFIRM)
+    shop = await Shop.open(run)
     order, other = shop.to_alice(100), shop.to_alice(500)
     for params in (order, other, follows("refund", other, amount="1")):
         await shop.pay(params)
@@ -160,8 +163,55 @@ async def a_confirmed_refund_is_not_paid_twice(run):
 
 
 @case(120)
+async def a_faulty_leader_sends_no_event_for_a_void_payment(run):
+    shop = await Shop.open(run)
+    cluster, first = shop.cluster, shop.to_alice(100)
+    await shop.lose("payment_ids", first)
+    seq, _ = await cluster.wait_equal()
+    subscriber = await run.client(cluster, shop.leader)
+    await subscriber.call("event.subscribe", {"from": seq})
+    assert await shop.ask(first) == "unknown"
+    await shop.healed()
+    assert "payment.posted" not in str(subscriber.strays), subscriber.strays
+    events = (await shop.client.call("event.list", {"from": seq}))["events"]
+    assert [event["metadata"]["void"] for event in events] == ["payment.create"], events
+
+
+@case(120)
+async def a_stalled_ledger_in_a_bare_quorum_stops_payments_and_events(run):
+    cluster = run.cluster()
+    gate = pathlib.Path(cluster.dir, "stall")
+    cluster.format()
+    cluster.start(1, 3)
+    cluster.start(2, env={"LD_PRELOAD": preloaded(run, cluster, "tests/cluster/stalled_sync.c"),
+                          "PAYLEDGER_TEST_STALL": "data.mdb", "PAYLEDGER_TEST_WHILE": str(gate)})
+    await cluster.wait_leader()
+    await cluster.lead(1)
+    client = await run.client(cluster, 1)
+    book = await Book.make(client)
+    alice = await book.customer(client)
+    cluster.kill(3)
+    gate.touch()
+
+    async def stalls():
+        await client.send("payment.create", payment(book.bank, alice, 1))
+        return "stalled" in cluster.log_text(2)
+    await wait_until("the ledger of node 2 to stall", 20, stalls)
+    waiting = payment(book.bank, alice, 100)
+    await client.send("payment.create", waiting)
+    status = await shown(cluster, 1, "the stop", lambda status: not status["payments_accepted"])
+    assert "Too few ledgers keep up" in status["summary"], status
+    assert "Node 2 is catching up" in status["summary"], status
+    assert waiting["id"] not in str(await client.call("event.list", {"stale": True}))
+    gate.unlink()
+    assert (await client.settled("payment.create", waiting))["replayed"]
+    assert waiting["id"] in str(await client.call("event.list", {"order": "newest", "limit": 1}))
+    await shown(cluster, 1, "payments to run", lambda status: status["payments_accepted"])
+
+
+@case(120)
 async def a_forwarded_retry_is_confirmed_before_its_response(run):
-    shop = await Shop.open(run, CONFIRM)
+    shop = await Shop.open(run)
     first = shop.to_alice(100)
     follower = await shop.cluster.follower()
     await shop.lose("payment_ids", first)
@@ -174,7 +224,7 @@ async def a_forwarded_retry_is_confirmed_before_its_response(run):
 @case(120)
 async def an_outdated_replay_is_not_confirmed(run):
     """A replay changes no digest. The followers dispute the check that the leader logs for it."""
-    shop = await Shop.open(run, CONFIRM)
+    shop = await Shop.open(run)
     hold, other = shop.to_alice(100, hold_seconds=600), shop.to_alice(5)
     for params in (hold, other, follows("refund", other)):
         await shop.pay(params)
@@ -186,7 +236,7 @@ async def an_outdated_replay_is_not_confirmed(run):
 
 @case(120)
 async def a_follower_with_a_lost_write_harms_nobody(run):
-    shop = await Shop.open(run, CONFIRM)
+    shop = await Shop.open(run)
     victim = await shop.cluster.follower()
     order = shop.to_alice(100)
     await shop.lose("payment_ids", order, victim)

@@ -22,6 +22,7 @@ BATCH, SIMULATE = "payment.batch", "payment.simulate"
 FUNDS = 10 ** 6
 UNDER_CAP, OVER_CAP = 20, 64  # lowerings
 CONFIRMING = PATIENT + "confirm_results = true"
+UNCONFIRMED = PATIENT + "confirm_results = false"
 ARRAYS, ARRAY_CALLS = 14, 64  # in flight together
 ATTEMPTS = 10
 
@@ -224,7 +225,7 @@ async def kill_within(run, cluster, items):
 
 @case(120)
 async def a_batch_gets_through_although_its_leader_dies_in_the_middle(run):
-    for top in (PATIENT, CONFIRMING):
+    for top in (UNCONFIRMED, CONFIRMING):
         cluster = await opened(run, top=top)
         wallet, refund = Wallet(cluster, "careless"), wide_refund(cluster)
         limit(cluster)

@@ -414,7 +414,7 @@ void clients_receive(const char *text)
     world_say("  %s", text);
     struct attempt *attempt = &attempts[id];
     const bool writes = !attempt->asks && attempt->operation->kind <= OPERATION_MISMATCH;
-    verdict_take(attempt, stale_excuses(&processes[attempt->place], writes)
+    verdict_take(attempt, !writes && stale_is(&processes[attempt->place])
                               ? VERDICT_UNSURE
                               : answers_judge(attempt, &reply, &figures));
 }

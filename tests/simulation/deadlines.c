@@ -106,19 +106,16 @@ void deadlines_peer_wait(struct dice *dice)
     (void)begin_with_defaults();
     leader_restart(DEATH_KILL);
     pause_require("the wait after a kill", ALL, 1600, 1600 + START_AND_ELECTION_MS);
-    for (uint32_t i = 0; i < processes_count; i++) {
-        processes[i].config.peer_wait_seconds = 60;
-    }
-    leader_restart(DEATH_POWER);
-    pause_require("the wait after a power cut", ALL, 60000, 60000 + START_AND_ELECTION_MS);
-    for (uint32_t i = 0; i < processes_count; i++) {
-        processes[i].config.peer_wait_seconds = RAFT_PEER_WAIT_SECONDS;
-    }
     leader_restart(DEATH_POWER);
     pass(180 * SECONDS);
     if (process_leader() != NULL) {
         world_fail("deadline: the wait ends although peer_wait_seconds is 0");
     }
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].config.peer_wait_seconds = 60;
+    }
+    leader_restart(DEATH_POWER);
+    pause_require("the wait after a power cut", ALL, 60000, 60000 + START_AND_ELECTION_MS);
     for (uint32_t i = 0; i < processes_count; i++) {
         revive(&processes[i]);
     }
@@ -243,6 +240,7 @@ void deadlines_fast_clocks(struct dice *dice)
         processes[(first + 1) % processes_count].wall_offset_ns = ahead_ms * 1000000;
         pay_for(leader, 12);
     }
+    times_expect(0); /* the partitions that end a run delay entries */
 }
 
 void deadlines_outvoted_leader(struct dice *dice)

@@ -30,7 +30,7 @@ void erasures_begin(const char *root)
     (void)snprintf(erasures.root, sizeof(erasures.root), "%s", root);
     for (uint32_t i = 0; i < processes_count; i++) {
         processes[i].config.snapshot_seconds = 1 + (uint32_t)(world.seed % 3);
-        processes[i].config.confirm_results = world.seed % 2 == 0;
+        processes[i].config.confirm_results = world.seed % 4 != 3;
     }
 }
 

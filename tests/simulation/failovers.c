@@ -46,7 +46,7 @@ static void begin(uint64_t trip_ms, uint64_t pause_us)
         processes[i].config.heartbeat_ms = RAFT_HEARTBEAT_MS;
         processes[i].config.election_timeout_ms = RAFT_ELECTION_TIMEOUT_MS;
         processes[i].config.snapshot_bytes = RAFT_SNAPSHOT_BYTES;
-        processes[i].config.confirm_results = false;
+        processes[i].config.confirm_results = processes_count <= 3; /* five take two round trips */
     }
     wire_weather.delay_us += trip_ms * 1000 / 2;
     const struct clients_options options = {.pause_us = pause_us, .open_max = 24, .reads = 50};

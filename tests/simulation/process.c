@@ -234,8 +234,7 @@ static void round_end(struct process *process)
     flow_answer(&consensus->flow);
     consensus_watch(consensus);
     LegacyFireCompletedRequests(consensus->raft);
-    ledger_thread_stored(node->ledger_thread, consensus_last_stored(consensus));
-    forward_flush(node);
+    node_flush(node);
     if (node_barrier_wait_ns(node) != PIPELINE_FULL) {
         wake(node);
     }

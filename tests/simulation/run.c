@@ -241,7 +241,7 @@ void run_seed(const struct run_options *options, const char *root)
     times_begin();
     tune(&dice);
     for (uint32_t i = 0; i < nodes; i++) {
-        processes[i].config.confirm_results = options->seed % 8 == 7;
+        processes[i].config.confirm_results = options->seed % 8 != 7;
     }
     if (options->cards) {
         cards_begin();

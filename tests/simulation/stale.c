@@ -72,12 +72,6 @@ void stale_find(struct process *process)
     process_enter(process, damage_report, process->node);
 }
 
-bool stale_excuses(const struct process *process, bool to_write)
-{
-    return to_write ? stale.phase == PHASE_STALE && !process->config.confirm_results
-                    : stale_is(process);
-}
-
 bool stale_has_diverged(void)
 {
     if (stale.phase != PHASE_STALE || !process_serves(stale.victim)) {
@@ -117,7 +111,7 @@ void stale_begin(const char *root)
     stale.begun = true;
     dice_seed(&stale.dice, world.seed * 19 + 1);
     for (uint32_t i = 0; i < processes_count; i++) {
-        processes[i].config.confirm_results = world.seed % 4 != 0;
+        processes[i].config.confirm_results = true;
     }
     phase_enter(PHASE_REMEMBER, 0, 1000);
 }
@@ -272,6 +266,9 @@ static void absence_run(void *data)
 void stale_step(struct process *process)
 {
     struct ledger *ledger = process->node->ledger;
+    if (stale_is(process) && ledger_told(ledger) >= ledger->position.seq && stale_has_diverged()) {
+        world_fail("node %u shows an event that it decided unlike the others", process->id);
+    }
     if (!stale.begun || stale.ended || stale.phase == PHASE_STALE || world.now_ns < stale.at_ns ||
         ledger->position.index != ledger->written.index) {
         return;

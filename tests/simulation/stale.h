@@ -1,7 +1,7 @@
 /*
  * Lost writes in a ledger (--stale-rows). One node at a time gets back an older version of one row
- * or one page of any table. No other node may be harmed, and with confirm_results no response to a
- * write may be wrong. Three seeds in four have that setting.
+ * or one page of any table. No other node may be harmed, and no response to a write and no event
+ * may be wrong. Only that node's own reads may be.
  */
 #ifndef TESTS_SIMULATION_STALE_H
 #define TESTS_SIMULATION_STALE_H
@@ -24,8 +24,6 @@ bool stale_is(const struct process *process);
 bool stale_was(const struct process *process);
 /* Whether a running node has decided an entry wrongly. */
 bool stale_has_diverged(void);
-/* Whether a response of this node may be wrong now. */
-bool stale_excuses(const struct process *process, bool to_write);
 
 /* After each step of a node's ledger thread. */
 void stale_step(struct process *process);

@@ -2,7 +2,9 @@
 
 #include "consensus/raft/internal.h"
 #include "gateway/methods/method.h"
+#include "node/apply/ledger_internal.h"
 #include "node/cluster/cluster.h"
+#include "node/request/confirm.h"
 #include "node/request/request.h"
 #include "node/wiring.h"
 #include "tests/support/check.h"
@@ -47,6 +49,7 @@ static void ledger_set_up(struct node_rig *rig)
 int node_rig_set_up(void **state)
 {
     static const char text[] = "cluster = \"rig\" data = \"node{id}\" map_mb = 64\n"
+                               "confirm_results = false\n"
                                "node 1 { peer = \"a:1\" client = \"localhost:1\" }\n"
                                "node 2 { peer = \"b:1\" client = \"localhost:2\" }\n"
                                "node 3 { peer = \"c:1\" client = \"localhost:3\" }\n"
@@ -126,6 +129,15 @@ int node_rig_tear_down(void **state)
     test_dir_remove(rig->root);
     free(rig);
     return 0;
+}
+
+void node_rig_confirm(struct node_rig *rig)
+{
+    rig->config.confirm_results = true;
+    rig->node.votes = true;
+    rig->node.ledger_thread->options.confirms = true;
+    ledger_events_confirm(rig->node.ledger, 0);
+    check_ok(confirm_open(&rig->node));
 }
 
 void node_rig_lead(struct node_rig *rig)

@@ -23,6 +23,9 @@ struct node_rig {
 int node_rig_set_up(void **state);
 int node_rig_tear_down(void **state);
 
+/* Turns confirm_results on. */
+void node_rig_confirm(struct node_rig *rig);
+
 /* This node leads from now on. */
 void node_rig_lead(struct node_rig *rig);
 

@@ -1,4 +1,5 @@
 /* confirm_results on a follower of three nodes, whose request the leader, node 2, has answered. */
+#include "node/cluster/cluster.h"
 #include "node/request/confirm.h"
 #include "node/request/request.h"
 #include "tests/support/check.h"
@@ -49,9 +50,7 @@ static int set_up(void **state)
 {
     (void)node_rig_set_up(state);
     rig = *state;
-    rig->config.confirm_results = true;
-    rig->node.votes = true;
-    check_ok(confirm_open(&rig->node));
+    node_rig_confirm(rig);
     call = node_rig_execute(rig, "EUR");
     return 0;
 }
@@ -140,6 +139,93 @@ static void only_a_quorum_of_disputes_overrules_a_leader(void **state)
     assert_false(confirm_leader_disputed(&rig->node));
 }
 
+static bool reports_to(uint32_t peer)
+{
+    bool reports = false;
+    for (struct link_item item; node_rig_sent(rig, peer, &item);) {
+        reports = reports || (item.kind == LINK_APPLIED && item.applied.index == INDEX);
+    }
+    return reports;
+}
+
+static void only_the_leader_gets_a_report_before_the_tick(void **state)
+{
+    (void)state;
+    confirm_tick(&rig->node, rig->now_ns);
+    assert_false(reports_to(LEADER) || reports_to(OTHER));
+    apply(false);
+    confirm_flush(&rig->node);
+    assert_true(reports_to(LEADER));
+    assert_false(reports_to(OTHER));
+    confirm_tick(&rig->node, rig->now_ns + 1);
+    assert_false(reports_to(LEADER));
+    assert_true(reports_to(OTHER));
+}
+
+static void a_node_without_a_vote_gets_a_report_at_once(void **state)
+{
+    (void)state;
+    node_peer(&rig->node, OTHER)->is_guest = true;
+    apply(false);
+    confirm_flush(&rig->node);
+    assert_true(reports_to(OTHER));
+}
+
+/* The number of events that a list finds now. */
+static uint32_t events_count(bool oldest_first, bool live)
+{
+    struct event_filter *const all = NULL;
+    const struct query query = {.kind = QUERY_EVENT_LIST,
+                                .limit = LIST_ITEMS_MAX,
+                                .oldest_first = oldest_first,
+                                .live = live,
+                                .until_seq = SEQ_MAX,
+                                .filters = &all,
+                                .filters_count = 1};
+    struct buffer answer;
+    struct answer_head head;
+    buffer_init(&answer, ANSWER_BYTES_MAX);
+    check_ok(ledger_scan(rig->node.ledger, &query, &answer));
+    struct reader reader = reader_of(answer.data, answer.size);
+    check_ok(answer_head_read(&reader, &head));
+    buffer_deinit(&answer);
+    assert_int_equal(head.seq, head.count);
+    return head.count;
+}
+
+static void events_wait_for_a_quorum_and_a_list_for_its_seq(void **state)
+{
+    (void)state;
+    node_rig_lead(rig);
+    check_ok(node_submit(&rig->node, call));
+    node_rig_step(rig);
+    node_rig_apply(rig, 1);
+    core_events(&rig->node);
+    struct call *list = node_rig_read(rig);
+    list->kind = CALL_SCAN;
+    list->query = (struct query){.kind = QUERY_EVENT_LIST, .live = true};
+    list->read_mode = READ_MIN_SEQ;
+    list->min_seq = 1;
+    check_ok(node_submit(&rig->node, list));
+    const struct position own = ledger_thread_position(rig->node.ledger_thread);
+    struct link_applied applied = {.index = own.index, .seq = own.seq, .digest = wrong};
+    confirm_on_applied(&rig->node, OTHER, &applied);
+    node_rig_step(rig);
+    assert_false(node_rig_answered(rig, list));
+    assert_int_equal(ledger_told(rig->node.ledger) + events_count(true, true), 0);
+    check_ok(ledger_commit(rig->node.ledger));
+    assert_int_equal(events_count(true, false) + events_count(false, false), 0);
+
+    applied.digest = own.digest;
+    confirm_on_applied(&rig->node, LEADER, &applied);
+    check_response(CODE_OK);
+    assert_int_equal(events_count(true, true) + events_count(false, false), 2);
+    node_rig_step(rig);
+    assert_true(node_rig_answered(rig, list));
+    assert_int_equal(list->code, CODE_OK);
+    node_rig_call_free(list);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -152,6 +238,9 @@ int main(void)
         TEST(a_peer_without_the_setting_confirms_by_its_status),
         TEST(a_node_that_lags_confirms_although_the_leader_moves_on),
         TEST(only_a_quorum_of_disputes_overrules_a_leader),
+        TEST(only_the_leader_gets_a_report_before_the_tick),
+        TEST(a_node_without_a_vote_gets_a_report_at_once),
+        TEST(events_wait_for_a_quorum_and_a_list_for_its_seq),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

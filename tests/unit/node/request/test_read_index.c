@@ -16,6 +16,7 @@ static struct raft *raft;
 static struct consensus_members members;
 static struct list entries; /* made by the ledger thread, and not committed yet */
 static uint64_t log_index;
+static uint64_t deduced_seq; /* of every stamp */
 
 void members_get(const struct consensus *,
                  struct consensus_members *out) __asm__("__wrap_consensus_members");
@@ -23,6 +24,15 @@ void members_get(const struct consensus *consensus, struct consensus_members *ou
 {
     (void)consensus;
     *out = members;
+}
+
+struct consensus_stamp stamp_get(const struct consensus *,
+                                 uint64_t index) __asm__("__wrap_consensus_stamp_at");
+struct consensus_stamp stamp_get(const struct consensus *consensus, uint64_t index)
+{
+    (void)consensus;
+    (void)index;
+    return (struct consensus_stamp){.seq = deduced_seq};
 }
 
 void peers_pause(struct consensus *, bool pause) __asm__("__wrap_consensus_pause");
@@ -204,6 +214,26 @@ static void a_follower_gets_the_seq_of_all_committed_entries(void **state)
     expect_done(write);
 }
 
+static void a_read_waits_for_what_a_follower_may_have_deduced(void **state)
+{
+    (void)state;
+    struct call *write = submit(node_rig_execute(rig, "USD"));
+    rig->node.consensus->deduce.told_last = (struct consensus_end){TERM, log_index + 1};
+    deduced_seq = 2;
+    follower_reads(TERM);
+    settle();
+    assert_int_equal(sent(LINK_ANSWER).seq, 2);
+    struct call *read = confirmed(node_rig_read(rig));
+    assert_false(node_rig_answered(rig, read));
+    commit();
+    settle();
+    expect_done(write);
+    expect_done(read);
+    deduced_seq = 0;
+    expect_logged(submit(node_rig_read(rig)));
+    rig->node.consensus->deduce = (struct deduce){0};
+}
+
 static void a_follower_reports_the_time_of_an_entry_that_it_lacks(void **state)
 {
     (void)state;
@@ -349,6 +379,7 @@ int main(void)
         TEST(only_a_fresh_confirmation_of_a_voter_counts),
         TEST(a_new_process_has_other_tickets),
         TEST(a_follower_gets_the_seq_of_all_committed_entries),
+        TEST(a_read_waits_for_what_a_follower_may_have_deduced),
         TEST(a_follower_reports_the_time_of_an_entry_that_it_lacks),
         TEST(five_voters_need_three),
         TEST(a_node_confirms_its_present_term_while_it_takes_part),
