@@ -10,6 +10,8 @@
  * NO_FENCE        a report counts whatever its sender's term is
  * NO_FENCE_OF_ALL the same, but only once all voters have reported
  * FEW_REPORTS     a quorum of reports is enough
+ * ANY_PAIR        a follower deduces a commit among five voters too
+ * UNFLUSHED       it does so before the leader's disk has the entry
  * WITNESS         fails when a restricted vote elects a leader, to show that this can happen
  */
 #define QUORUM (NODES / 2 + 1)
@@ -35,6 +37,7 @@ byte disk[NODES];
 byte sent[TERMS + 1];            /* the log of each term's leader; it can arrive at any time */
 byte leader[TERMS + 1] = NOBODY; /* until that process ends */
 byte acks[TERMS + 1];
+byte told[TERMS + 1];            /* the nodes that can hear, at any time, that the leader has flushed */
 byte newest = 1;                 /* the last term that had a leader */
 byte committed;
 
@@ -55,6 +58,12 @@ hidden byte i, log_end;
 #define FENCED(v) (term[v] > crash_term)
 #endif
 
+#ifdef UNFLUSHED
+#define HAS_FLUSHED true
+#else
+#define HAS_FLUSHED (acks[t] & BIT(leader[t]))
+#endif
+
 #define WHEN(condition, action) if :: condition -> action :: else fi
 
 inline choose(variable, low, high) {
@@ -66,11 +75,23 @@ inline choose(variable, low, high) {
     skip /* a break cannot jump into a d_step */
 }
 
+/* A follower deduces the commit, even if the leader has crashed since and lost the entry. */
+inline deduce() {
+    WHEN(LEADS(t) && HAS_FLUSHED, told[t] = BIT(NODES) - 1 - BIT(leader[t]));
+    for (i : 0 .. NODES - 1) {
+        WHEN(told[t] & BIT(i) && term[i] == t && disk[i] & BIT(t), committed = committed | sent[t])
+    }
+    skip
+}
+
 /* Node n stores the log of term t up to entry k. The leader's own disk is as slow as any. */
 inline store() {
     WHEN(!CONTAINS(disk[n], UP_TO(sent[t], k)), disk[n] = UP_TO(sent[t], k));
     WHEN(k == t && LEADS(t), acks[t] = acks[t] | BIT(n));
-    WHEN(SIZE(acks[t]) >= QUORUM, committed = committed | sent[t])
+    WHEN(SIZE(acks[t]) >= QUORUM, committed = committed | sent[t]);
+#if NODES == 3 || defined(ANY_PAIR)
+    deduce()
+#endif
 }
 
 inline elect() {
@@ -131,7 +152,8 @@ inline report() {
 inline finish_step() {
     assert(CONTAINS(sent[newest], committed));
     for (i : 1 .. TERMS) {
-        WHEN(!LEADS(i) || committed & BIT(i), acks[i] = 0)
+        WHEN(!LEADS(i) || committed & BIT(i), acks[i] = 0);
+        WHEN(committed & BIT(i), told[i] = 0)
     }
     if
     :: disk[FAULTY] >= safe_end -> safe_end = 0; crash_term = 0; reporters = 0; longest = 0

@@ -11,6 +11,7 @@
  * NO_MARKER       a log that lost a change goes by the voters that it still has
  * EARLY_CHANGE    the voters change while earlier entries are not committed
  * COPY_IS_FAULTY  a sound node with a copied directory is not awaited
+ * UNAWARE_VOTER   a follower may deduce a commit before it has acknowledged its own vote
  * LOST_DISK       one of two voters is replaced, and the other gives the third node a vote
  * NEW_DISK_VOTES  it gives the vote to the new disk instead
  * OLD_TERM        the third node does not leave its term first
@@ -51,6 +52,7 @@ int disk[NODES];
 int sent[TERMS + 1];             /* the log of each term's leader; it can arrive at any time */
 byte leader[TERMS + 1] = NOBODY; /* until that process ends */
 byte acked[(TERMS + 1) * NODES];
+byte told[(TERMS + 1) * NODES];  /* how far the leader has said that it has flushed */
 byte known[TERMS + 1];           /* the commit index of each term's leader */
 byte newest = 1;                 /* the last term that had a leader */
 bit reused;                      /* changes when a leader keeps its term */
@@ -69,6 +71,14 @@ hidden byte i, j, count, others, longest, is_enough, set, heals;
 
 #define LEADS(t) (leader[t] != NOBODY && term[leader[t]] == t)
 #define ACKED(t, n) acked[(t) * NODES + (n)]
+#define TOLD(t, n) told[(t) * NODES + (n)]
+#ifdef UNAWARE_VOTER
+#define KNOWS_VOTERS(v) true
+#else
+#define KNOWS_VOTERS(v) (VOTERS_AT(sent[t], ACKED(t, v)) == VOTERS(sent[t]))
+#endif
+#define IS_PAIR(v) (v != leader[t] && VOTERS(sent[t]) == VOTERS_AT(sent[t], known[t]) && \
+                    VOTERS(sent[t]) & BIT(v) && VOTERS(sent[t]) & BIT(leader[t]) && KNOWS_VOTERS(v))
 #define IS_SOLE(n) (VOTERS(disk[n]) == BIT(n))
 #ifdef SOLE_FREE
 #define ALLOWS(v) (v != FAULTY || END(disk[n]) >= safe_end || v == n && IS_SOLE(n))
@@ -126,6 +136,17 @@ inline append() {
     skip
 }
 
+/* A follower deduces a commit, even if the leader has crashed since and lost the entry. */
+inline deduce() {
+    for (i : 0 .. NODES - 1) {
+        WHEN(LEADS(t) && IS_PAIR(i), TOLD(t, i) = ACKED(t, leader[t]));
+        j = MIN(TOLD(t, i), LENGTH(disk[i]));
+        WHEN(term[i] == t && j > LENGTH(committed) && TERM_AT(disk[i], j) == t &&
+             VOTERS(disk[i]) & BIT(i), committed = UP_TO(disk[i], j))
+    }
+    skip
+}
+
 /* Node n stores the log of term t up to index k. Like Raft, it compares only index and term. */
 inline store() {
     k = MIN(k, LENGTH(sent[t]));
@@ -148,7 +169,8 @@ inline store() {
         }
         WHEN(TERM_AT(sent[t], j) == t && count >= QUORUM(VOTERS(sent[t])), known[t] = j)
     }
-    WHEN(known[t] > LENGTH(committed), committed = UP_TO(sent[t], known[t]))
+    WHEN(known[t] > LENGTH(committed), committed = UP_TO(sent[t], known[t]));
+    deduce()
 }
 
 /* A sole voter takes its whole log for committed at once. */
@@ -283,6 +305,9 @@ inline finish_step() {
         :: !LEADS(i) -> known[i] = 0; ACKED(i, 0) = 0; ACKED(i, 1) = 0; ACKED(i, 2) = 0
         :: else
         fi;
+        for (j : 0 .. NODES - 1) {
+            WHEN(term[j] > i || TOLD(i, j) <= LENGTH(committed), TOLD(i, j) = 0)
+        }
         WHEN(i < newest && MIN(term[0], MIN(term[1], term[2])) > i && leader[i] == NOBODY,
              sent[i] = 0)
     }

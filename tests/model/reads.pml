@@ -12,6 +12,7 @@ bool replaced;      /* the last node has lost its disk and with it any later ter
 byte committed = 1; /* the first write is from term 1 */
 byte known;         /* committed writes that node 0 has handed to its ledger thread */
 byte applied;       /* and those that the thread has applied */
+byte deduced;       /* those that a follower may have deduced from what node 0 has flushed */
 bool own_entry;     /* node 0 has committed an entry of its term */
 byte ticket;        /* of the present batch */
 byte required;      /* the writes that were committed when it closed; 0: no batch is waiting */
@@ -45,6 +46,8 @@ active proctype leader() {
     /* A commit may rest on acknowledgments that were sent before their senders left the term. */
     :: d_step { !own_entry -> own_entry = true; known = 1 }
     :: d_step { own_entry && known == committed && committed < WRITES -> committed++; known++ }
+    :: d_step { own_entry && known == committed && committed < WRITES -> committed++; deduced = committed }
+    :: d_step { known < deduced -> known++ }
     :: d_step { applied < known -> applied++ }
     :: d_step { COUNT(left) >= QUORUM && committed < WRITES -> committed++ } /* a later leader */
     :: d_step { required == 0 && ticket < 2 -> ticket++; required = committed }
@@ -60,6 +63,9 @@ active proctype leader() {
 #endif
 #ifndef NO_QUEUE
         && applied == known
+#endif
+#ifndef NO_DEDUCED
+        && applied >= deduced
 #endif
         ) -> assert(applied >= required);
 #ifdef WITNESS
