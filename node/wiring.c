@@ -102,6 +102,7 @@ void node_tick(struct node *node, uint64_t now_ns)
     handover_tick(node, now_ns);
     node_work(node);
     agreed_tick(node, now_ns);
+    confirm_on_agreed(node, agreed_seq(node));
     core_tick(node, now_ns);
     forward_tick(node, now_ns);
     read_index_tick(node, now_ns);

@@ -551,24 +551,11 @@ static enum status newest_first(struct run *run, struct trail *trail, struct eve
     return status;
 }
 
-/* The answer is of the confirmed state, in which the time of `to` may not have come yet. */
-static enum status unconfirmed_hide(struct run *run, uint64_t confirmed)
-{
-    if (run->head.seq <= confirmed) {
-        return STATUS_OK;
-    }
-    if (run->query->to.kind != POINT_NOW) {
-        run->head.unreached = UNREACHED_TO;
-        run->head.code = run->query->final ? CODE_POINT_NOT_REACHED : CODE_OK;
-    }
-    return run_past_begin(run, &(struct point){.kind = POINT_SEQ, .seq = confirmed});
-}
-
 static enum status events_walk(struct run *run, struct event_cursor *last)
 {
     const struct query *query = run->query;
     const uint64_t confirmed = run->tail != NULL ? tail_confirmed(run->tail) : SEQ_MAX;
-    enum status status = unconfirmed_hide(run, confirmed);
+    enum status status = run_past_cap(run, confirmed);
     if (run->head.code != CODE_OK) {
         return status;
     }

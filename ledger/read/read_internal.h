@@ -72,6 +72,8 @@ enum status MUST_CHECK run_past_account_add(struct run *run, uint64_t number);
 enum status MUST_CHECK run_points_check(struct run *run);
 /* The head becomes that of the state at the point. */
 enum status MUST_CHECK run_past_begin(struct run *run, const struct point *point);
+/* Takes the answer back to this seq, if it is beyond. A `to` then counts as not reached. */
+enum status MUST_CHECK run_past_cap(struct run *run, uint64_t seq);
 enum status MUST_CHECK run_payment_list(struct run *run);
 enum status MUST_CHECK run_statement(struct run *run);
 

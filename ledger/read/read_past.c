@@ -81,6 +81,18 @@ enum status run_past_begin(struct run *run, const struct point *point)
     return status;
 }
 
+enum status run_past_cap(struct run *run, uint64_t seq)
+{
+    if (run->head.seq <= seq) {
+        return STATUS_OK;
+    }
+    if (run->query->to.kind != POINT_NOW) {
+        run->head.unreached = UNREACHED_TO;
+        run->head.code = run->query->final ? CODE_POINT_NOT_REACHED : CODE_OK;
+    }
+    return run_past_begin(run, &(struct point){.kind = POINT_SEQ, .seq = seq});
+}
+
 enum status run_past_account_add(struct run *run, uint64_t number)
 {
     struct account account;

@@ -284,7 +284,7 @@ void ledger_reads_end(struct ledger_thread *thread)
 
 /* ---- the backlog --------------------------------------------------------------------------- */
 
-void ledger_backlog_publish(struct ledger_thread *thread)
+static void backlog_publish(struct ledger_thread *thread)
 {
     const struct ledger_backlog backlog = ledger_backlog(thread->options.ledger);
     const uint64_t cost = backlog.cost - backlog.bulk;
@@ -310,6 +310,17 @@ void ledger_backlog_publish(struct ledger_thread *thread)
     if (thread->commit == COMMIT_NONE) {
         atomic_store(&thread->moved_ns, clock_monotonic_ns(thread->options.clock));
     }
+}
+
+void ledger_publish(struct ledger_thread *thread)
+{
+    backlog_publish(thread);
+    struct position position = ledger_position(thread->options.ledger);
+    pthread_mutex_lock(&thread->lock);
+    thread->published = position;
+    pthread_mutex_unlock(&thread->lock);
+    metric_set(thread->options.metrics, METRIC_APPLY_QUEUE_BYTES,
+               atomic_load(&thread->apply_bytes));
 }
 
 struct position ledger_thread_position(struct ledger_thread *thread)

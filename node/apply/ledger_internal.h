@@ -120,8 +120,8 @@ void ledger_read_take(struct ledger_thread *thread, struct job *job);
 bool ledger_reads_look(struct ledger_thread *thread);
 /* Answers what is past its deadline; the jobs of requests stay until the ledger lets go of them. */
 void ledger_deadlines_look(struct ledger_thread *thread, uint64_t now_ns);
-/* For ledger_thread_behind. */
-void ledger_backlog_publish(struct ledger_thread *thread);
+/* Shows other threads the position and the backlog. */
+void ledger_publish(struct ledger_thread *thread);
 /* The last round: reads that still wait. */
 void ledger_reads_end(struct ledger_thread *thread);
 

@@ -8,7 +8,6 @@
  */
 #include "node/apply/ledger_internal.h"
 
-#include "base/mutant.h"
 #include "base/system/log.h"
 #include "base/system/process.h"
 #include "ledger/model/level.h"
@@ -315,17 +314,6 @@ static bool commit_is_due(struct ledger_thread *thread, uint64_t now_ns)
     return stored || now_ns >= commit_due_ns(thread, false) + STORED_GRACE_MS * UINT64_C(1000000);
 }
 
-static void publish(struct ledger_thread *thread)
-{
-    ledger_backlog_publish(thread);
-    struct position position = ledger_position(thread->options.ledger);
-    pthread_mutex_lock(&thread->lock);
-    thread->published = position;
-    pthread_mutex_unlock(&thread->lock);
-    metric_set(thread->options.metrics, METRIC_APPLY_QUEUE_BYTES,
-               atomic_load(&thread->apply_bytes));
-}
-
 /* Does the work that was popped, until a commit must wait for raft's disk. */
 static void work_all(struct ledger_thread *thread, struct list *answered)
 {
@@ -351,7 +339,7 @@ enum ledger_step ledger_thread_step(struct ledger_thread *thread)
     bool free_to_go = commit_try(thread);
     bool more = free_to_go && verify_once(thread, &answered);
     ledger_events_flush(thread); /* an entry first: raft needs longer than the answers */
-    publish(thread);             /* first: whoever was answered finds it in cluster.status */
+    ledger_publish(thread);      /* first: whoever was answered finds it in cluster.status */
     ledger_answer_all(thread, &answered);
     more = ledger_reads_look(thread) || more;
     uint64_t now_ns = clock_monotonic_ns(thread->options.clock);
@@ -392,7 +380,7 @@ static void finish(struct ledger_thread *thread)
         free(CONTAINER_OF(node, struct work, queued.node));
     }
     ledger_events_flush(thread);
-    publish(thread);
+    ledger_publish(thread);
 }
 
 static int64_t wait_ms(const struct ledger_thread *thread, enum ledger_step step)
@@ -479,9 +467,7 @@ enum status ledger_thread_open(struct ledger_thread **out,
     list_init(&thread->durable);
     thread->pace.ended_ns = clock_monotonic_ns(options->clock);
     thread->published = ledger_position(options->ledger);
-    if (options->confirms) {
-        ledger_events_confirm(options->ledger, 0);
-    }
+    ledger_events_confirm(options->ledger, options->confirms ? 0 : SEQ_MAX);
     enum status status = queue_init(&thread->queue, NODE_REQUESTS_MAX, NULL, NULL);
     if (status != STATUS_OK) {
         free(thread);
@@ -567,7 +553,7 @@ void ledger_thread_apply(struct ledger_thread *thread, uint64_t index, const uin
 
 void ledger_thread_confirm(struct ledger_thread *thread, uint64_t seq)
 {
-    ledger_events_confirm(thread->options.ledger, MUTANT("events-unconfirmed") ? SEQ_MAX : seq);
+    ledger_events_confirm(thread->options.ledger, seq);
     if (atomic_exchange(&thread->awaits_confirmed, false)) {
         work_send(thread, work_make(WORK_CONFIRMED, 0));
     }

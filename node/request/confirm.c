@@ -7,7 +7,6 @@
 #include "node/request/confirm.h"
 
 #include "base/mutant.h"
-#include "node/recovery/recovery.h"
 #include "node/request/request.h"
 
 #include <stdlib.h>
@@ -53,20 +52,24 @@ static bool quorum_has(const struct node *node, uint64_t seq)
     return count > node_voters(node) / 2;
 }
 
-/* The agreed position stands in where reports are not compared: after a start, or far behind. */
+void confirm_on_agreed(struct node *node, uint64_t seq)
+{
+    if (node->confirm != NULL && seq > node->confirm->seq) {
+        node->confirm->seq = seq;
+        ledger_thread_confirm(node->ledger_thread, MUTANT("events-unconfirmed") ? SEQ_MAX : seq);
+    }
+}
+
 static void events_release(struct node *node)
 {
-    struct confirm *confirm = node->confirm;
-    uint64_t seq = agreed_seq(node) > confirm->seq ? agreed_seq(node) : confirm->seq;
+    const struct confirm *confirm = node->confirm;
+    uint64_t seq = confirm->seq;
     for (uint32_t i = 0; i <= node->peers_count; i++) {
         const uint64_t reached =
             i < node->peers_count ? confirm->peers[i].agreed.seq : confirm->own.seq;
         seq = reached > seq && quorum_has(node, reached) ? reached : seq;
     }
-    if (seq > confirm->seq) {
-        confirm->seq = seq;
-        ledger_thread_confirm(node->ledger_thread, seq);
-    }
+    confirm_on_agreed(node, seq);
 }
 
 /* ---- responses ----------------------------------------------------------------------------- */
@@ -281,13 +284,10 @@ void confirm_tick(struct node *node, uint64_t now_ns)
         return;
     }
     const bool is_due = now_ns >= confirm->tell_at_ns;
-    if (node->stop != STOP_CLOSE) {
-        for (uint32_t i = 0; i < node->peers_count; i++) {
-            /* A full link drops reports. */
-            confirm->peers[i].is_told = confirm->peers[i].is_told && !is_due;
-            confirm_tell(node, node->peers[i].id);
-        }
-        events_release(node);
+    for (uint32_t i = 0; i < node->peers_count && node->stop != STOP_CLOSE; i++) {
+        /* Each period has a report, because a full link drops them. */
+        confirm->peers[i].is_told = confirm->peers[i].is_told && !is_due;
+        confirm_tell(node, node->peers[i].id);
     }
     if (is_due) {
         confirm->tell_at_ns = now_ns + (uint64_t)STATUS_PERIOD_MS * 1000000;

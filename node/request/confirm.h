@@ -26,6 +26,8 @@ void confirm_flush(struct node *node);
 void confirm_on_applied(struct node *node, uint32_t peer, const struct link_applied *applied);
 /* A peer without the setting confirms through its status messages. */
 void confirm_on_status(struct node *node, uint32_t peer, const struct link_status *status);
+/* Releases the events up to this seq. It stands in for reports after a start, and far behind. */
+void confirm_on_agreed(struct node *node, uint64_t seq);
 /* The peer may restart with another ledger, which would not confirm the responses that it made. */
 void confirm_link_down(struct node *node, uint32_t peer);
 /* Responds `unknown` to the jobs whose deadline has passed. */

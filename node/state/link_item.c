@@ -391,6 +391,24 @@ static void members_read(struct reader *reader, struct members_wish *wish)
 
 /* ---- items --------------------------------------------------------------------------------- */
 
+static void applied_write(struct buffer *out, const struct link_applied *applied)
+{
+    write_u64(out, applied->index);
+    write_u64(out, applied->seq);
+    digest_write(out, &applied->digest);
+    write_u64(out, applied->disputed_index);
+    write_u64(out, applied->disputed_term);
+}
+
+static void applied_read(struct reader *reader, struct link_applied *applied)
+{
+    applied->index = read_u64(reader);
+    applied->seq = read_u64(reader);
+    digest_read(reader, &applied->digest);
+    applied->disputed_index = read_u64(reader);
+    applied->disputed_term = read_u64(reader);
+}
+
 static void body_write(struct buffer *out, const struct link_item *item)
 {
     switch (item->kind) {
@@ -436,16 +454,11 @@ static void body_write(struct buffer *out, const struct link_item *item)
         members_write(out, &item->members);
         break;
     case LINK_APPLIED:
-        write_u64(out, item->applied.index);
-        write_u64(out, item->applied.seq);
-        digest_write(out, &item->applied.digest);
-        write_u64(out, item->applied.disputed_index);
-        write_u64(out, item->applied.disputed_term);
+        applied_write(out, &item->applied);
         break;
     case LINK_FLUSHED:
         write_u64(out, item->flushed.follower);
-        write_u64(out, item->flushed.end.term);
-        write_u64(out, item->flushed.end.index);
+        end_write(out, &item->flushed.end);
         break;
     case LINK_READ:
     case LINK_TERM_TELL:
@@ -523,16 +536,11 @@ static void body_read(struct reader *reader, struct link_item *item)
         members_read(reader, &item->members);
         break;
     case LINK_APPLIED:
-        item->applied.index = read_u64(reader);
-        item->applied.seq = read_u64(reader);
-        digest_read(reader, &item->applied.digest);
-        item->applied.disputed_index = read_u64(reader);
-        item->applied.disputed_term = read_u64(reader);
+        applied_read(reader, &item->applied);
         break;
     case LINK_FLUSHED:
         item->flushed.follower = read_u64(reader);
-        item->flushed.end.term = read_u64(reader);
-        item->flushed.end.index = read_u64(reader);
+        item->flushed.end = end_read(reader);
         break;
     case LINK_READ:
     case LINK_TERM_TELL:

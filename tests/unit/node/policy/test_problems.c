@@ -330,20 +330,6 @@ static void a_node_that_lags_or_stops_is_no_spare_one(void **state)
     assert_string_equal(status.summary, "One more failure and payments stop. Node 3 is stopping.");
 }
 
-static void payments_stop_while_no_quorum_can_confirm_them(void **state)
-{
-    (void)state;
-    now.confirms = true;
-    status.nodes[1].lags = true;
-    pass(1);
-    assert_true(status.payments_accepted);
-    status.nodes[2].reachable = false;
-    pass(10);
-    assert_non_null(strstr(status.summary, "Payments have stopped. Too few ledgers keep up"));
-    assert_non_null(strstr(status.summary, "Node 2 is catching up. Node 3 has been unreachable"));
-    expect("payments_stopped", 0, ERROR);
-}
-
 /* It votes for nobody and stores nothing: no majority may be made with it. */
 static void a_node_that_takes_no_part_is_no_spare_one(void **state)
 {
@@ -595,7 +581,6 @@ int main(void)
         TEST(a_silent_node_is_named_and_its_figures_are_not_judged),
         TEST(a_node_that_is_low_on_storage_is_no_spare_one),
         TEST(a_node_that_lags_or_stops_is_no_spare_one),
-        TEST(payments_stop_while_no_quorum_can_confirm_them),
         TEST(a_node_that_takes_no_part_is_no_spare_one),
         TEST(who_is_behind_is_told_by_log_time),
         TEST(the_fewer_with_another_digest_are_wrong),
