@@ -53,7 +53,7 @@ HIDING = {
     "names": Mix(items=1000, legs=64, payers=1, aborted=True),
     "references": Mix(legs=3, payees=FULL, split=True, rules=3, reference=True),
     "sums": Mix(legs=5, payers=1, payees=64, dates="decades"),
-    "pages": APART._replace(action="capture", items=FULL, long=True, raises=1),
+    "pages": APART._replace(action="capture", items=FULL, long=True, metadata=96),
     "amounts": Mix("refund", legs=64, payees=64, split=True, rules=64, rule="approvers", long=True,
                    shared=True, resend="pending")}
 NAMED = mixes.STOPPING | MUST_POST | HIDING | mixes.COSTLIEST

@@ -16,8 +16,9 @@ enum {
     LEG_USUAL_COUNTERS = 3,
     ITEM_USUAL_COUNTERS_MIN = 9,
     COUNTER_ROWS = 4, /* each further one */
-    NARROW_LEGS = 5,  /* a wider item adds its sums, and on a hold the next weights */
-    HOLD_USUAL = 2,   /* legs or accounts */
+    /* A wider item, or one that walks records, adds its sums, and on a hold the next weights. */
+    NARROW_LEGS = 5,
+    HOLD_USUAL = 2, /* legs or accounts */
     HOLD_LEG_ROWS = 2,
     HOLD_ACCOUNT_ROWS = 14, /* the index of holds has a page for each account */
 
@@ -83,7 +84,7 @@ static uint64_t item_extra_rows(const struct counts *item, uint64_t usual_rows)
     const uint64_t counters =
         beyond(item->counters, larger(LEG_USUAL_COUNTERS * item->legs, ITEM_USUAL_COUNTERS_MIN));
     const uint64_t of_limits = larger(rows, COUNTER_ROWS * counters);
-    if (item->legs <= NARROW_LEGS) {
+    if (item->legs <= NARROW_LEGS && item->walked == 0) {
         return of_limits;
     }
     const uint64_t of_hold = larger(HOLD_LEG_ROWS * beyond(item->linked_legs, HOLD_USUAL),

@@ -15,8 +15,8 @@ import builds
 from builds import ASAN, C_LINES, HUGE_PAGES, LAST_RELEASE, RELEASE, lines
 from piece import TOP, WHOLE_TREE, Piece, Stage
 
-# Long random tests, which start in CI. Those that tests/seeds.txt names run there with its seeds.
-LONG_UNITS = ("model", "scrub", "scrub_old_rows", "scrub_random", "store_keys")
+# Long tests, which start in CI. Those that tests/seeds.txt names run there with its seeds.
+LONG_UNITS = ("model", "scrub", "scrub_old_rows", "scrub_random", "store_keys", "batch_work")
 # Only the release tier runs these under a sanitizer.
 UNSANITIZED_UNITS = (*LONG_UNITS, "model_cards", "model_limits", "store_changes", "level",
                      "approval", "trail")

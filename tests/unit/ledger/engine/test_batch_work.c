@@ -151,6 +151,29 @@ static void all_items_together_have_a_cap(void **state)
     posted_check(APP, APART, APART);
 }
 
+static void raised_holds_pay_for_their_accounts(void **state)
+{
+    (void)state;
+    enum { COUNT = 1000 };
+    payers_open(1);
+    others_open(2 * COUNT * APART_LEGS);
+    limits_make(1, "bob", NULL);
+    const uint64_t first = apart_fill(false);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        items[i].payment.kind = KIND_HOLD;
+        items[i].payment.hold_seconds = 3600;
+    }
+    posted_check(APP, COUNT, COUNT);
+    items_follow(COUNT, first, KIND_RAISE, 1);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        items[i].payment.short_form = false;
+        items[i].payment.legs_count = APART_LEGS;
+    }
+    posted_check(APP, COUNT, COUNT);
+    items_follow(COUNT, first, KIND_RELEASE, 0);
+    refused_check(APP, COUNT);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, work_set_up, bank_tear_down)
 
 int main(void)
@@ -158,6 +181,7 @@ int main(void)
     const struct CMUnitTest tests[] = {TEST(five_thousand_items_of_five_legs_fit_with_one_date),
                                        TEST(the_names_of_an_aborted_batch_count),
                                        TEST(references_count_if_they_must_be_normalized),
+                                       TEST(raised_holds_pay_for_their_accounts),
                                        TEST(all_items_together_have_a_cap)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
