@@ -22,16 +22,15 @@ from jepsen.walk.world import World  # noqa: E402
 
 FIRST, SECOND, THIRD = (str(uuid.UUID(int=number << 100)) for number in (1, 2, 3))
 ACK = Ack(FIRST, seq=1, term=2, time=5.0, conditional=True)
-LEADERS = {2: 1}
 
 
 def event(payment, seq, kind="posted", **more):
     return {"id": payment, "seq": seq, "term": 2, "type": f"payment.{kind}", **more}
 
 
-def verdict(events, ack=ACK, fault=None, confirmed=False, forced=()):
+def verdict(events, ack=ACK, fault=None, forced=()):
     try:
-        return checks.safety(events, [ack], [fault] if fault else [], LEADERS, confirmed, forced)
+        return checks.safety(events, [ack], [fault] if fault else [], forced)
     except Failure as failure:
         return failure.kind
 
@@ -162,12 +161,21 @@ class Safety(unittest.TestCase):
         self.assertEqual(verdict([event(FIRST, 1, "held"), event(SECOND, 2, "held")]),
                          "limit-broken")
 
-    def test_an_expired_wait_excuses_only_the_dropped_payments(self):
+    def test_proceed_excuses_only_the_dropped_payments(self):
         fault = Fault(2, "dropped-writes", 6.0, dropped=uuid.UUID(FIRST).bytes, abandoned={1})
-        self.assertEqual(verdict([], fault=fault), ["expired wait"])
+        self.assertEqual(verdict([], fault=fault), ["proceed"])
         for change in ({"abandoned": set()}, {"dropped": uuid.UUID(SECOND).bytes}):
             self.assertEqual(verdict([], fault=dataclasses.replace(fault, **change)),
                              "lost-payment")
+
+    def test_a_wait_that_ends_without_proceed_excuses_nothing(self):
+        for commands, expected in (({}, "lost-payment"), ({1: 5.0}, "lost-payment"),
+                                   ({3: 7.0}, "lost-payment"), ({1: 7.0}, ["proceed"])):
+            fault = Fault(2, "dropped-writes", 6.0, dropped=uuid.UUID(FIRST).bytes)
+            world = mock.MagicMock(given_up_at=commands, disturbed_at={1: 8.0}, unstarved_s=8.0,
+                                   unrepaired=mock.Mock(return_value=[fault]))
+            World._read(world, mock.Mock(number=2), "going on without node 1: payments may be lost")
+            self.assertEqual(verdict([], fault=fault), expected)
 
     def test_a_forced_vote_excuses_only_what_no_running_node_had(self):
         forced = checks.Loss("forced vote", 6.0, absent={1}, kept=uuid.UUID(SECOND).bytes)
@@ -193,15 +201,9 @@ class Safety(unittest.TestCase):
         self.assertEqual(checks.unpreserved(acks, stored, b"", f"discarding a log entry {FIRST}"),
                          [])
 
-    def test_only_a_faulty_leaders_own_response_is_excused(self):
-        fault = Fault(1, "stale-ledger", 4.0)
-        self.assertEqual(verdict([], fault=fault), ["faulty leader's response"])
-        self.assertEqual(verdict([], fault=fault, confirmed=True), "lost-payment")
-        self.assertEqual(verdict([], dataclasses.replace(ACK, conditional=False), fault),
-                         "lost-payment")
-        for change in ({"node": 2}, {"begin": 6.0}, {"end": 4.5}, {"kind": "corrupt-log"}):
-            self.assertEqual(verdict([], fault=dataclasses.replace(fault, **change)),
-                             "lost-payment")
+    def test_a_faulty_ledger_excuses_no_response(self):
+        for node in (1, 2, 3):
+            self.assertEqual(verdict([], fault=Fault(node, "stale-ledger", 4.0)), "lost-payment")
 
 
 class Waits(unittest.TestCase):
@@ -334,8 +336,7 @@ class Logs(OnDisk):
 
 class Seeds(unittest.TestCase):
     def test_the_fixed_seeds_have_each_setting_on_and_off(self):
-        settings = [(one.nodes == 1, one.nodes == 5, one.confirm_results, one.old,
-                     one.round_trip_ms, one.leaves_at, one.peer_wait_s)
+        settings = [(one.nodes == 1, one.nodes == 5, one.old, one.round_trip_ms, one.leaves_at)
                     for one in map(plan.draw, batch.fixed_seeds())]
         for values in zip(*settings):
             self.assertEqual(set(map(bool, values)), {False, True})

@@ -35,7 +35,7 @@ class Fault:
     begin: float
     end: float = math.inf
     dropped: bytes = b""  # the log writes that the node lost
-    abandoned: set[int] = dataclasses.field(default_factory=set)  # absent when its wait ended
+    abandoned: set[int] = dataclasses.field(default_factory=set)  # absent at its `proceed`
     inode: int = 0  # of the damaged ledger
     sound_at_seq: int | None = None  # where it first looked repaired
     lost_vote: bool = False  # it has to become a new member
@@ -61,9 +61,8 @@ class Loss:
             uuid.UUID(ack.id).bytes not in self.kept
 
 
-def excuse(ack: Ack, faults: list[Fault], leaders: dict[int, int], confirmed: bool,
-           losses: list[Loss]) -> str | None:
-    """Which exception to safety covers the loss of this payment."""
+def excuse(ack: Ack, faults: list[Fault], losses: list[Loss]) -> str | None:
+    """Which act of the operator covers the loss of this payment."""
     if ack.by_rival:
         return "second quorum"
     for loss in losses:
@@ -71,15 +70,12 @@ def excuse(ack: Ack, faults: list[Fault], leaders: dict[int, int], confirmed: bo
             return loss.kind
     for fault in faults:
         if fault.abandoned and uuid.UUID(ack.id).bytes in fault.dropped:
-            return "expired wait"
-        if fault.in_ledger and not confirmed and ack.conditional \
-                and leaders.get(ack.term) == fault.node and fault.begin <= ack.time <= fault.end:
-            return "faulty leader's response"
+            return "proceed"
     return None
 
 
 def safety(events: list[dict[str, Any]], acks: list[Ack], faults: list[Fault],
-           leaders: dict[int, int], confirmed: bool, losses: list[Loss]) -> list[str]:
+           losses: list[Loss]) -> list[str]:
     """Compares the posted payments with the responses. Returns the excused losses."""
     for field in ("id", "reference", "original"):
         counts = collections.Counter(event[field] for event in events if event.get(field))
@@ -96,7 +92,7 @@ def safety(events: list[dict[str, Any]], acks: list[Ack], faults: list[Fault],
     excused = []
     for ack in acks:
         if (ack.id, ack.seq, ack.term) not in posted:
-            reason = excuse(ack, faults, leaders, confirmed, losses)
+            reason = excuse(ack, faults, losses)
             if not reason:
                 raise Failure("lost-payment", f"{ack.id} was acknowledged at {ack.time:.2f} s with "
                               f"seq {ack.seq} in term {ack.term}, and is not in the history there")

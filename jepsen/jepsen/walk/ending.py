@@ -9,11 +9,10 @@ from .backups import Backups
 from .checks import Failure
 from .machine import Json, Machine
 from .payer import Payer
-from .plan import SHORT_WAIT_S
 from .runbooks import Operator
 from .world import PATIENCE_S, World
 
-OPERATOR_S = SHORT_WAIT_S + 2  # a short wait expires before the operator ends it
+OPERATOR_S = 5  # the wait after a kill ends by itself before the operator looks
 SILENT_S = 30  # a report of committed entries can delay an election by 20 s
 NO_QUORUM_S = 20  # a status that has a command for a lost quorum names it by then
 STRAY_S = 30  # a stray that has rejected a ledger may accept a later one
@@ -65,8 +64,7 @@ class Ending:
         sound = [node for node in world.nodes if not world.has_bad_ledger(node)]
         witness = min(sound, key=lambda node: node in world.old())
         acks = list(world.acks)
-        for reason in checks.safety(await self._history(witness), acks, world.faults,
-                                    world.leaders, world.plan.confirm_results, world.losses):
+        for reason in checks.safety(await self._history(witness), acks, world.faults, world.losses):
             world.counts[f"excused by {reason}"] += 1
         world.counts["payment"] = len(acks)
         await self.backups.verify(witness)
@@ -188,8 +186,8 @@ class Ending:
         world.counts["only restore is left"] += 1
         stored = b"".join(node.stored() for node in world.nodes)
         for ack in world.acks:
-            if uuid.UUID(ack.id).bytes not in stored and not checks.excuse(
-                    ack, world.faults, world.leaders, world.plan.confirm_results, world.losses):
+            if uuid.UUID(ack.id).bytes not in stored and \
+                    not checks.excuse(ack, world.faults, world.losses):
                 raise Failure("lost-payment", f"{ack.id} is on no node's disk")
 
     async def _quorum_pays(self, gone: Machine) -> bool:

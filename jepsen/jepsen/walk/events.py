@@ -156,7 +156,8 @@ class Events:
     async def _crash(self, node: Machine, dropped_writes: int = 0) -> None:
         """Kills a node, perhaps with others. Some of those may go a few payments earlier."""
         world, rng = self.world, self.rng
-        power, together = rng.random() < 0.7, rng.random() < 0.6
+        # While a machine runs, its kernel keeps the writes of a killed process.
+        power, together = rng.random() < 0.7 or dropped_writes > 0, rng.random() < 0.6
         # A machine whose node is stopped can lose unflushed files too.
         others = [other for other in world.nodes if other is not node and
                   (other.process or power and not world.has(other, "off"))]

@@ -9,19 +9,15 @@ HOSTS = 2 * MACHINES  # each node has two addresses, so that a successor can get
 # By the seed modulo 8, so that any eight walks in a row plan each scenario.
 SCENARIOS = {0: "drop_and_revive", 1: "split", 5: "drop_and_proceed", 7: "roll_back"}
 SCENARIO_STEPS = 3  # a walk with a scenario skips so many steps, to take about as long
-SHORT_WAIT_S = 3
-ENDLESS_WAIT = 0  # so that a needless wait is a failure
 
 
 @dataclasses.dataclass
 class Plan:
     seed: int
     nodes: int  # at the start
-    confirm_results: bool
     old: list[int]  # nodes that begin on the previous release
     round_trip_ms: int
     leaves_at: int | None  # the step from which one node stays away
-    peer_wait_s: int
     snapshot_s: int
     trailing: int
     wrong_clocks: list[int]  # the nodes whose clocks may be moved
@@ -34,12 +30,13 @@ def draw(seed: int) -> Plan:
     nodes = rng.choice((1, 3, 3, 5))
     numbers = range(1, max(nodes, 3) + 1)
     is_mixed = rng.random() < 0.2 and nodes > 1
+    rng.random()  # this draw and the unused one below keep the plans of walk-seeds.txt
+    old = sorted(rng.sample(numbers, rng.randrange(1, nodes))) if is_mixed else []
+    round_trip_ms = rng.choice((0, 0, 10, 40))
+    leaves_at = rng.randrange(STEPS // 2, STEPS) if rng.random() < 0.4 else None
+    rng.randrange(2)
     plan = Plan(
-        seed, nodes, confirm_results=rng.random() < 0.5,
-        old=sorted(rng.sample(numbers, rng.randrange(1, nodes))) if is_mixed else [],
-        round_trip_ms=rng.choice((0, 0, 10, 40)),
-        leaves_at=rng.randrange(STEPS // 2, STEPS) if rng.random() < 0.4 else None,
-        peer_wait_s=rng.choice((SHORT_WAIT_S, ENDLESS_WAIT)), snapshot_s=rng.choice((1, 1, 2, 5)),
+        seed, nodes, old, round_trip_ms, leaves_at, snapshot_s=rng.choice((1, 1, 2, 5)),
         trailing=rng.choice((1, 4, 8)), wrong_clocks=rng.sample(numbers, len(numbers) // 2),
         scenario=SCENARIOS.get(seed % 8), scenario_at=SCENARIO_STEPS + rng.randrange(3))
     if plan.scenario:  # it waits for snapshots

@@ -131,11 +131,14 @@ class Operator:
                 if found and not problem.get("over") and problem["node"] in (0, node.number) and \
                         is_allowed(problem["code"], int(found[1])):
                     world.counts["proceed"] += 1  # a node may act before the command exits
+                    before = dict(world.given_up_at)
+                    world.given_up_at[int(found[1])] = world.now()
                     outcome = await node.command("proceed", "--without", found[1])
                     world.note(f"proceed without n{found[1]} on {node}: {outcome}")
                     if outcome[0] == 0:
                         return True
                     world.counts["proceed"] -= 1
+                    world.given_up_at = before
         return False
 
     def change_address(self, node: Machine) -> None:

@@ -10,11 +10,12 @@ from . import disk, files
 from .checks import Failure, Loss
 from .machine import Machine
 from .payer import TRY_S, Payer
-from .plan import SHORT_WAIT_S, STEPS
+from .plan import STEPS
 from .runbooks import Operator
 from .world import MEETING_S, PATIENCE_S, WATCH_S, Disturbance, World
 
 SETTLE_S = 12  # a replacement takes 6 s
+ELECTION_S = 3  # for restarted nodes to elect a leader, if they wrongly do not wait
 PROCEED_S = 3  # for a command to take effect
 
 
@@ -161,7 +162,7 @@ class Scenarios:
             return
         await self._drop(lagging, faulty, holders)
         world.revive(former, self.rng.choice((1, math.inf)))
-        await world.until(self.payer.pay, SHORT_WAIT_S + TRY_S)
+        await world.until(self.payer.pay, ELECTION_S + TRY_S)
         self.meets_at = world.step
 
     async def meet_if_due(self) -> None:

@@ -42,12 +42,14 @@ class Site:
         new.write_text("\n".join([
             'cluster = "walk"', f'data = "{node.data}"', "workers = 1", "map_mb = 64",
             "insecure_open = true", "request_timeout_ms = 1500", "disk_reserve_mb = 16",
-            "log_requests = 0", f"confirm_results = {str(plan.confirm_results).lower()}",
+            "log_requests = 0",
+            # The last release has other defaults for this key and for peer_wait_seconds.
+            "confirm_results = true" if plan.old else "",
             *(f'node {one.number} {{ peer = "{net.address(one.host)}:{one.peer_port}"  '
               f'client = "{net.address(one.host)}:{one.client_port}" }}'
               for one in sorted({node, *self.listed}, key=lambda one: one.number)),
             'tls { ca = "ca.pem"  cert = "node{id}.pem"  key = "node{id}.key" }',
             "raft {", "heartbeat_ms = 60", "election_timeout_ms = 500",
             f"snapshot_seconds = {plan.snapshot_s}", f"snapshot_trailing = {plan.trailing}",
-            f"peer_wait_seconds = {plan.peer_wait_s}", "}\n"]))
+            "peer_wait_seconds = 0" if plan.old else "", "}\n"]))
         new.rename(node.config)

@@ -27,7 +27,7 @@ STRETCH_MAX = 4  # how many times longer an overloaded machine may take
 ASK_S = 0.3
 RESTART_S = 1.0
 RECONNECT_S = 2.0  # a node that was disturbed still counts as unreachable for so long
-PATIENCE_S = 90  # for whatever must happen; the product's longest pause is a minute
+PATIENCE_S = 90  # for whatever must happen; a rejected state transfer pauses for a minute
 MEETING_S = 10  # for so long two quorums that reach each other may both acknowledge
 RESTARTED_STATUSES = (74, 75)
 KEEPS_LOST_PAYMENTS, BAD_CONFIG = 76, 78
@@ -67,6 +67,7 @@ class World:
         self.acks: list[Ack] = []
         self.losses: list[Loss] = []
         self.went_on_at = 0.0  # the last time that the cluster may have given up payments
+        self.given_up_at: dict[int, float] = {}  # by node: when `proceed` last named it
         self.strays: dict[Machine, bytes] = {}  # may have another history: what they had stored
         self.rivals: set[Machine] = set()  # strays that may have a quorum of their own
         self.apart_at = 0.0  # the last time that rivals may not have reached the others
@@ -509,7 +510,8 @@ class World:
                 absent.add(int(found[1]))
             self.note(f"{node} goes on without n{found[1]}; unreachable: {sorted(absent)}")
             for fault in own:
-                if fault.dropped and int(found[1]) in absent:
+                is_commanded = self.given_up_at.get(int(found[1]), -math.inf) >= fault.begin
+                if fault.dropped and is_commanded and int(found[1]) in absent:
                     fault.abandoned |= absent
                     self.leave_behind([one for one in self.nodes + self.removed
                                        if one.number in absent])
