@@ -60,6 +60,7 @@ LOADS = (
     Load("alone", "1 client", "single", pool(1, LEADER)),
     Load("pool-2", "2 clients", "single", pool(2, LEADER)),
     Load("pool-8", "8 clients", "single", pool(8)),
+    Load("pool-64", "64 clients", "single", pool(64)),
     Load("http-8", "8 clients over HTTP", "single", pool(8), drivers.http),
     Load("http-64", "64 clients over HTTP", "single", pool(64), drivers.http),
     Load("pay-list", "a list right after each payment", "single", pool(1), drivers.pay_then_list),
