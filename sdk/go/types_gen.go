@@ -92,8 +92,8 @@ const (
 	CodeTooManyLegs ErrorCode = "too_many_legs"
 	// CodeTooManyItems: a batch must have 1 to 8192 items
 	CodeTooManyItems ErrorCode = "too_many_items"
-	// CodeBatchTooLarge: the atomic batch does not fit one log entry, or its rules, mandates, dates, holds
-	// or repeated wide payments are too much work; split it
+	// CodeBatchTooLarge: the atomic batch does not fit one log entry, or its rules, mandates, dates,
+	// accounts, holds or repeated wide payments are too much work; split it
 	CodeBatchTooLarge ErrorCode = "batch_too_large"
 	// CodeCursorInvalid: invalid cursor: pass a cursor that this method returned
 	CodeCursorInvalid ErrorCode = "cursor_invalid"
