@@ -106,16 +106,19 @@ void deadlines_peer_wait(struct dice *dice)
     (void)begin_with_defaults();
     leader_restart(DEATH_KILL);
     pause_require("the wait after a kill", ALL, 1600, 1600 + START_AND_ELECTION_MS);
-    leader_restart(DEATH_POWER);
-    pass(180 * SECONDS);
-    if (process_leader() != NULL) {
-        world_fail("deadline: the wait ends although peer_wait_seconds is 0");
-    }
     for (uint32_t i = 0; i < processes_count; i++) {
         processes[i].config.peer_wait_seconds = 60;
     }
     leader_restart(DEATH_POWER);
     pause_require("the wait after a power cut", ALL, 60000, 60000 + START_AND_ELECTION_MS);
+    for (uint32_t i = 0; i < processes_count; i++) {
+        processes[i].config.peer_wait_seconds = RAFT_PEER_WAIT_SECONDS;
+    }
+    leader_restart(DEATH_POWER);
+    pass(180 * SECONDS);
+    if (process_leader() != NULL) {
+        world_fail("deadline: the wait ends although peer_wait_seconds is 0");
+    }
     for (uint32_t i = 0; i < processes_count; i++) {
         revive(&processes[i]);
     }
