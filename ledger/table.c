@@ -336,5 +336,7 @@ const struct table_kind table_kinds[] = {
     [TABLE_ORDERED_IDS] = {.name = "ordered_ids", .key = KEY_BYTES},
     [TABLE_ID_SMALL_RUNS] = {.name = "id_small_runs", .key = KEY_BYTES},
     [TABLE_REFERENCE_SMALL_RUNS] = {.name = "reference_small_runs", .key = KEY_BYTES},
+    [TABLE_PAYERS] = {.name = "payers", .key = KEY_NUMBER},
+    [TABLE_PAYER_CHANGES] = {.name = "payer_changes", .key = KEY_NUMBER},
 };
 static_assert(ARRAY_COUNT(table_kinds) == STORE_TABLE_COUNT, "each table has its row");

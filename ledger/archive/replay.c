@@ -242,6 +242,22 @@ static enum status table_compare(const struct ledger *rebuilt, enum table table,
     return STATUS_AGAIN;
 }
 
+static enum status payers_compare(const struct ledger *rebuilt, struct store_txn *txn,
+                                  struct store_txn *from, uint64_t *account)
+{
+    for (*account = 1; *account <= rebuilt->position.accounts_count; ++*account) {
+        struct text ours = {0};
+        struct text theirs = {0};
+        enum status status = is_cancelled(rebuilt) ? STATUS_AGAIN : STATUS_OK;
+        status = status == STATUS_OK ? store_payer_row(from, *account, &theirs) : status;
+        status = status == STATUS_OK ? store_payer_row(txn, *account, &ours) : status;
+        if (status != STATUS_OK || !text_equal(ours, theirs)) {
+            return status == STATUS_OK ? STATUS_CORRUPT : status;
+        }
+    }
+    return STATUS_OK;
+}
+
 static bool counts_same(const struct position *a, const struct position *b)
 {
     return a->accounts_count == b->accounts_count && a->currencies_count == b->currencies_count &&
@@ -260,10 +276,12 @@ static enum status tables_compare(struct ledger *rebuilt, struct store_txn *from
 {
     struct store_txn *txn = NULL;
     enum status status = store_read_begin(rebuilt->store, &txn);
-    for (int table = 0; table < TABLE_COUNT && status == STATUS_OK; table++) {
+    for (int i = 0; i <= TABLE_COUNT && status == STATUS_OK; i++) {
+        const enum table table = i < TABLE_COUNT ? (enum table)i : TABLE_PAYERS;
         uint64_t rows = 0;
-        status = table == TABLE_META ? STATUS_OK
-                                     : table_compare(rebuilt, (enum table)table, txn, from, &rows);
+        status = table == TABLE_META     ? STATUS_OK
+                 : table == TABLE_PAYERS ? payers_compare(rebuilt, txn, from, &rows)
+                                         : table_compare(rebuilt, table, txn, from, &rows);
         if (status == STATUS_CORRUPT) {
             (void)snprintf(error, error_size,
                            "table=%s: row %llu differs from the row rebuilt from the journal",

@@ -1,7 +1,7 @@
 /*
- * Prefetches the accounts of upcoming payments, and the filters for their ids and references. These
- * lie at random addresses, so fetching several at once overlaps their cache misses. Nothing here
- * affects a result.
+ * Prefetches the accounts and counters of upcoming payments, and the filters for their ids and
+ * references. These lie at random addresses, so fetching several at once overlaps their cache
+ * misses. Nothing here affects a result.
  */
 #include "ledger/engine/internal.h"
 
@@ -48,6 +48,14 @@ static bool upcoming_add(struct store_txn *txn, struct upcoming *upcoming, struc
     return true;
 }
 
+/* Debits have the even places. */
+static void payer_warm(const struct ledger *ledger, uint32_t place, uint64_t account)
+{
+    if (place % 2 == 0 && ledger->store_view.view.count[TABLE_RULES] != 0) {
+        store_warm_payer(ledger->txn, account);
+    }
+}
+
 static __attribute__((flatten)) void warm_by_name(struct ledger *ledger,
                                                   const struct upcoming *upcoming)
 {
@@ -59,6 +67,7 @@ static __attribute__((flatten)) void warm_by_name(struct ledger *ledger,
     for (uint32_t i = 0; i < upcoming->count; i++) {
         numbers[i] = store_warm_number(ledger->txn, upcoming->accounts[i].text);
         map_warm_slot(overlay, &numbers[i], sizeof(numbers[i]));
+        payer_warm(ledger, i, numbers[i]);
     }
     for (uint32_t i = 0; i < upcoming->count; i++) {
         map_warm_node(overlay, &numbers[i], sizeof(numbers[i]));
@@ -114,6 +123,7 @@ uint32_t warm_items(const struct ledger *ledger, struct reader ahead)
         /* Between the commands, because a processor may drop prefetches that come in a burst. */
         for (; warmed < upcoming.count; warmed++) {
             store_warm_account(ledger->txn, upcoming.accounts[warmed].number);
+            payer_warm(ledger, warmed, upcoming.accounts[warmed].number);
         }
     }
     return commands > 0 ? commands : WARM_ACCOUNTS;
@@ -134,5 +144,6 @@ void warm_record(const struct ledger *ledger, struct text record, uint64_t seq)
     (void)upcoming_add(ledger->txn, &upcoming, &ahead);
     for (uint32_t i = 0; i < upcoming.count; i++) {
         store_warm_account(ledger->txn, upcoming.accounts[i].number);
+        payer_warm(ledger, i, upcoming.accounts[i].number);
     }
 }

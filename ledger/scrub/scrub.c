@@ -93,13 +93,22 @@ static void table_begin(struct scrub *scrub, enum table table)
     scrub->last_number = 0;
 }
 
+void scrub_entries_end(struct scrub *scrub)
+{
+    free(scrub->entries);
+    free(scrub->counted);
+    scrub->entries = scrub->counted = NULL;
+}
+
 /* LMDB counts as many accounts as the position. Without memory for them they are looked up. */
 void scrub_entries_begin(struct scrub *scrub)
 {
-    free(scrub->entries);
-    scrub->entries = NULL;
+    scrub_entries_end(scrub);
     if (scrub->begin.accounts_count <= SCRUB_ENTRIES_ACCOUNTS_MAX) {
         scrub->entries = calloc(scrub->begin.accounts_count + 1, sizeof(*scrub->entries));
+    }
+    if (scrub->entries != NULL && scrub->mode == SCRUB_IN_PIECES && scrub->rows[TABLE_RULES] > 0) {
+        scrub->counted = calloc(scrub->begin.accounts_count + 1, sizeof(*scrub->counted));
     }
 }
 
@@ -395,7 +404,7 @@ void scrub_close(struct scrub *scrub)
     }
     store_read_end(scrub->txn);
     free(scrub->sums);
-    free(scrub->entries);
+    scrub_entries_end(scrub);
     free(scrub);
 }
 

@@ -61,8 +61,7 @@ enum status scrub_passed(struct scrub *scrub, enum status status)
     scrub->contradicts = false;
     scrub->passed_over++;
     /* It may lack this account: they are looked up from now on. */
-    free(scrub->entries);
-    scrub->entries = NULL;
+    scrub_entries_end(scrub);
     return STATUS_OK;
 }
 

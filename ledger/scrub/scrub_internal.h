@@ -45,6 +45,8 @@ struct scrub {
     /* By account number: how many entries this pass has seen it have. That count never falls, so
      * only a later entry needs a look-up of the account. May be NULL. */
     uint64_t *entries;
+    /* Likewise, in a pass in pieces: the newest seq that the payer's row has counted. */
+    uint64_t *counted;
     const struct scrub_known *known; /* may be NULL */
     uint64_t passed_over;            /* contradictions of the present pass */
     bool contradicts;                /* the last STATUS_CORRUPT was one: */
@@ -68,8 +70,9 @@ static inline bool overdraft_is(const struct account *account, const struct over
  */
 void scrub_owns(struct scrub *scrub, enum table table, uint64_t seq);
 
-/* Makes `entries` anew, with zeros for the accounts of `begin`. */
+/* Makes `entries` and `counted` anew, with zeros for the accounts of `begin`. */
 void scrub_entries_begin(struct scrub *scrub);
+void scrub_entries_end(struct scrub *scrub);
 
 /* The payment that this row leads to becomes `record` and `command`: one that took its id. */
 enum status MUST_CHECK scrub_payment_at(struct scrub *scrub, const struct store_row *row,
@@ -95,6 +98,10 @@ enum status MUST_CHECK scrub_due_indexed(struct scrub *scrub, const struct store
 enum status MUST_CHECK scrub_dates_indexed(struct scrub *scrub, const struct store_row *row);
 /* Of the payment in `record` and `command`: have the counters that it moved come so far? */
 enum status MUST_CHECK scrub_counted(struct scrub *scrub, const struct store_row *row);
+
+/* Of an account's row: its counters under rules. */
+enum status MUST_CHECK scrub_payer(struct scrub *scrub, const struct store_row *row,
+                                   uint64_t account);
 
 /* Of the row of an expiring account; and of any account that `command` has opened. */
 enum status MUST_CHECK scrub_expiring_account(struct scrub *scrub, const struct store_row *row,

@@ -117,6 +117,9 @@ enum status scrub_account(struct scrub *scrub, const struct store_row *row, cons
     if (status == STATUS_OK && account->main != 0) {
         status = scrub_expiring_account(scrub, row, account);
     }
+    if (status == STATUS_OK && scrub->rows[TABLE_RULES] > 0) {
+        status = scrub_payer(scrub, row, number);
+    }
     if (scrub->entries != NULL && number <= scrub->begin.accounts_count) {
         scrub->entries[number] = account->entries_count;
     }

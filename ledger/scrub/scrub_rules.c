@@ -5,8 +5,10 @@
 #include "ledger/scrub/scrub_internal.h"
 
 #include "ledger/model/level.h"
+#include "ledger/model/rule_row.h"
 #include "ledger/read/read_rules.h"
 #include "ledger/rules/limit.h"
+#include "ledger/storage/limits/payer_row.h"
 
 static enum status rule_at(struct scrub *scrub, const struct store_row *row, uint64_t seq,
                            struct rule *rule)
@@ -102,19 +104,59 @@ static enum status overrun_explain(struct scrub *scrub, const struct store_row *
                : scrub_wrong(scrub, row, "more has passed than its limit allows");
 }
 
-enum status scrub_counter(struct scrub *scrub, const struct store_row *row, const void *value)
+static enum status counter_check(struct scrub *scrub, const struct store_row *row,
+                                 const struct counter *counter)
 {
-    const struct counter *counter = value;
     struct rule rule;
-    uint8_t key[COUNTER_KEY_BYTES];
-    if (!text_equal(row->key, counter_key(key, counter->rule_seq, counter->account)) ||
-        counter->changed_seq > scrub->now.seq) {
+    if (counter->changed_seq > scrub->now.seq) {
         return scrub_wrong(scrub, row, "the row makes no sense");
     }
     const enum status status = rule_at(scrub, row, counter->rule_seq, &rule);
     return status == STATUS_OK && counter->used > rule.max
                ? overrun_explain(scrub, row, counter, &rule)
                : status;
+}
+
+enum status scrub_counter(struct scrub *scrub, const struct store_row *row, const void *value)
+{
+    const struct counter *counter = value;
+    uint8_t key[COUNTER_KEY_BYTES];
+    return text_equal(row->key, counter_key(key, counter->rule_seq, counter->account))
+               ? counter_check(scrub, row, counter)
+               : scrub_wrong(scrub, row, "the row makes no sense");
+}
+
+static uint64_t *counted_of(const struct scrub *scrub, uint64_t account)
+{
+    const bool is_noted =
+        scrub->counted != NULL && account >= 1 && account <= scrub->begin.accounts_count;
+    return is_noted ? &scrub->counted[account] : NULL;
+}
+
+/* Notes how new the row is, because each piece of a pass would read the change log again. */
+static enum status payer_read(struct scrub *scrub, uint64_t account, struct payer *payer)
+{
+    struct text row = {0};
+    const enum status status = store_payer_row(scrub->txn, account, &row);
+    if (status != STATUS_OK || !payer_row_read(row, account, payer)) {
+        return status == STATUS_OK ? STATUS_CORRUPT : status;
+    }
+    uint64_t *counted = counted_of(scrub, account);
+    for (uint32_t i = 0; counted != NULL && i < payer->count; i++) {
+        const uint64_t seq = payer->counters[i].changed_seq;
+        *counted = seq > *counted ? seq : *counted;
+    }
+    return STATUS_OK;
+}
+
+enum status scrub_payer(struct scrub *scrub, const struct store_row *row, uint64_t account)
+{
+    struct payer payer;
+    enum status status = payer_read(scrub, account, &payer);
+    for (uint32_t i = 0; status == STATUS_OK && i < payer.count; i++) {
+        status = counter_check(scrub, row, &payer.counters[i]);
+    }
+    return status;
 }
 
 /* ---- what records say ----------------------------------------------------------------------- */
@@ -175,15 +217,34 @@ enum status rule_end_scrub(struct scrub *scrub, const struct store_row *row, uin
     return change_reached(scrub, row, seq, scrub->command.rule_end.id, &rule);
 }
 
+/* *is_known: it is in a payer's row that this pass has seen to be newer than `record`. */
+static enum status counter_find(struct scrub *scrub, const struct rule *rule, uint64_t account,
+                                struct counter *counter, bool *is_known)
+{
+    uint8_t room[COUNTER_KEY_BYTES];
+    const struct text key = counter_key(room, rule->seq, account);
+    const uint64_t *counted = counted_of(scrub, account);
+    if (counted != NULL && *counted >= scrub->record.decision.seq) {
+        struct store_row row;
+        const enum status status = store_row_at(scrub->txn, TABLE_COUNTERS, key, &row);
+        *is_known = status == STATUS_NOT_FOUND;
+        return status == STATUS_OK ? counter_row_read(key, row.value, counter)
+               : *is_known         ? STATUS_OK
+                                   : status;
+    }
+    struct payer payer;
+    const enum status status = counted != NULL ? payer_read(scrub, account, &payer) : STATUS_OK;
+    return status == STATUS_OK ? store_value(scrub->txn, TABLE_COUNTERS, key, counter) : status;
+}
+
 static enum status share_reached(struct scrub *scrub, const struct store_row *row,
                                  const struct rule *rule, const struct share *share)
 {
     const struct decision *decision = &scrub->record.decision;
-    uint8_t key[COUNTER_KEY_BYTES];
     struct counter counter;
-    const enum status status = store_value(scrub->txn, TABLE_COUNTERS,
-                                           counter_key(key, rule->seq, share->account), &counter);
-    if (status != STATUS_OK) {
+    bool is_known = false;
+    const enum status status = counter_find(scrub, rule, share->account, &counter, &is_known);
+    if (status != STATUS_OK || is_known) {
         return scrub_referred(scrub, row, status, "a counter that it moved is missing");
     }
     if (counter.first_seq == decision->seq) {

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "ledger/model/record.h"
+#include "ledger/model/rule.h"
 
 enum {
     /* Rows that one command writes once, like its record and its id. */
@@ -247,6 +248,7 @@ void overlay_init(struct overlay *overlay, struct view *base)
         const enum table table = (enum table)i;
         const struct table_kind *kind = &table_kinds[table];
         const uint32_t key_bytes_max = table == TABLE_PAYMENT_IDS ? (uint32_t)sizeof(struct uuid)
+                                       : table == TABLE_COUNTERS  ? (uint32_t)COUNTER_KEY_BYTES
                                        : kind->key == KEY_BYTES   ? (uint32_t)KEY_BYTES_MAX
                                                                   : (uint32_t)sizeof(uint64_t);
         const uint32_t mark_bytes = kind->ordered ? sizeof(bool) : 0;

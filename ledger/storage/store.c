@@ -19,9 +19,9 @@
 static_assert(sizeof(size_t) == 8, "numbers are MDB_INTEGERKEY keys of 8 bytes");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "keys are little-endian on disk");
 
-enum { STORE_FORMAT_VERSION = 14 + NEXT_FORMATS };
+enum { STORE_FORMAT_VERSION = 15 + NEXT_FORMATS };
 /* An older file lacks a new table, and would be reported as corrupt. */
-static_assert(STORE_TABLE_COUNT == 34, "a new table needs a store format that no release has");
+static_assert(STORE_TABLE_COUNT == 36, "a new table needs a store format that no release has");
 enum { STORE_FILE_MODE = 0600, NEEDS_BYTES = 80, PAGE_BYTES = 4096 };
 
 struct store_sizes store_sizes = {.small_run_keys = KEY_SMALL_RUN_KEYS,
@@ -393,12 +393,12 @@ uint64_t store_write_pages(struct store *store)
     static const enum table scattered[] = {
         TABLE_ACCOUNTS,    TABLE_ACCOUNT_IDS,    TABLE_PAYMENT_IDS, TABLE_REFERENCES,
         TABLE_OLD_IDS,     TABLE_OLD_REFERENCES, TABLE_ORDERED_IDS, TABLE_ACCOUNT_EVENTS,
-        TABLE_ACCOUNT_DUE, TABLE_ACCOUNT_DATES};
+        TABLE_ACCOUNT_DUE, TABLE_ACCOUNT_DATES,  TABLE_COUNTERS,    TABLE_PAYERS};
     uint64_t pages = 0;
     for (size_t i = 0; i < ARRAY_COUNT(scattered); i++) {
         const enum table table = scattered[i];
         uint64_t rows = store->rows_put[table];
-        rows += table == TABLE_ACCOUNTS ? store->accounts.dirty_count : 0;
+        rows += table_is_held(table) ? store->held[held_kind_of(table)].dirty_count : 0;
         MDB_stat stat;
         const int result = mdb_stat(store->write.txn, store->tables[table], &stat);
         assert(result == MDB_SUCCESS); /* of an open transaction and table */

@@ -143,6 +143,10 @@ void store_warm_name(struct store_txn *txn, struct text id);
 uint64_t store_warm_number(struct store_txn *txn, struct text id);
 /* The second step if the number is known. */
 void store_warm_account(struct store_txn *txn, uint64_t number);
+/* Prefetches the counters of a payer. */
+void store_warm_payer(struct store_txn *txn, uint64_t account);
+/* A valid row of ledger/storage/limits/payer_row.h, borrowed until the next write. */
+enum status MUST_CHECK store_payer_row(struct store_txn *txn, uint64_t account, struct text *row);
 /* Prefetches what the writer's look-up of an id or a reference will read from the filters. */
 void store_warm_key(struct store_txn *txn, enum table table, struct text key);
 enum status MUST_CHECK store_currency_number(struct store_txn *txn, struct text code,

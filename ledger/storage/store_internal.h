@@ -5,11 +5,10 @@
 #define LEDGER_STORE_INTERNAL_H
 
 #include "base/system/memory.h"
-#include "ledger/storage/cache.h"
+#include "ledger/storage/held/store_held.h"
 #include "ledger/storage/limits/limit_copies.h"
 #include "ledger/storage/map.h"
 #include "ledger/storage/store.h"
-#include "ledger/storage/store_changes.h"
 #include "ledger/storage/store_keys.h"
 
 #include <lmdb.h>
@@ -29,7 +28,7 @@ struct store_txn {
     /* Read at their first use. */
     struct runs runs[KEY_INDEXES];
     struct key_merge *merge;
-    struct changes *changes;
+    struct changes *changes[HELD_KINDS];
     uint64_t records_read;
     uint64_t last_seq; /* of the record that was read last */
     struct read_ahead ahead;
@@ -58,10 +57,10 @@ struct store {
     MDB_dbi tables[STORE_TABLE_COUNT];
     struct store_txn write;
     struct store_damage damage;
-    struct cache accounts; /* as the write transaction has them */
+    struct cache held[HELD_KINDS]; /* as the write transaction has them */
     struct cache currencies;
-    uint32_t slots_wanted; /* of `accounts`; 0: as the change log has them */
-    bool changes_cached;   /* `accounts` has every current row of the change log */
+    uint32_t slots_wanted; /* of each in `held`; 0: as its change log has them */
+    bool changes_cached;   /* `held` has every current row of the change logs */
     struct key_index keys[KEY_INDEXES];
     /* Keys of table `due` that have no rows in `account_due` yet. */
     char unindexed[DUE_UNINDEXED_MAX][DUE_KEY_BYTES];
@@ -201,6 +200,18 @@ enum status MUST_CHECK store_account_put(struct store_txn *txn, const struct acc
                                          bool is_new);
 enum status MUST_CHECK store_currency_put(struct store_txn *txn, const struct currency *currency,
                                           bool is_new);
+
+/* ---- store_view.c and limits/store_counters.c ---------------------------------------------- */
+
+/* A row of a table that has copies (limit_copies.h). */
+enum status MUST_CHECK store_limit_get(struct store_txn *txn, enum table table, struct text key,
+                                       void *value);
+enum status MUST_CHECK store_limit_put(struct store_txn *txn, enum table table, struct text key,
+                                       const void *value);
+enum status MUST_CHECK store_counter_get(struct store_txn *txn, struct text key,
+                                         struct counter *counter);
+enum status MUST_CHECK store_counter_put(struct store_txn *txn, struct text key,
+                                         const struct counter *counter);
 
 /* For each row of a reader that goes through a table in order. */
 static inline void store_read_ahead(struct store_txn *txn, const void *row)

@@ -271,9 +271,10 @@ enum status store_get(struct store_txn *txn, enum table table, MDB_val key, stru
         return keys_get(txn, table, store_text_of(key), value);
     }
     /* The writer has the change log in its cache. */
-    const enum status logged = table == TABLE_ACCOUNTS && txn != &txn->store->write
-                                   ? changes_get(txn, number_of(store_text_of(key)), value)
-                                   : STATUS_NOT_FOUND;
+    const enum status logged =
+        table_is_held(table) && txn != &txn->store->write
+            ? changes_get(txn, held_kind_of(table), number_of(store_text_of(key)), value)
+            : STATUS_NOT_FOUND;
     return logged == STATUS_NOT_FOUND ? store_get_plain(txn, table, key, value) : logged;
 }
 
@@ -296,7 +297,7 @@ enum status store_get_head(struct store_txn *txn, enum table table, struct text 
 static int put_place(struct store_txn *txn, enum table table, MDB_val *key, MDB_val *place,
                      unsigned flags)
 {
-    if (!insert_tables[table] && table != TABLE_ACCOUNTS) { /* a commit writes those in order */
+    if (!insert_tables[table] && !table_is_held(table)) { /* a commit writes those in order */
         return IN_LMDB(mdb_put(txn->txn, txn->store->tables[table], key, place, flags));
     }
     MDB_cursor *cursor = NULL;

@@ -86,7 +86,7 @@ static enum status credits_get(struct store_txn *txn, uint64_t main, struct text
     return status;
 }
 
-static enum status limit_get(struct store_txn *txn, enum table table, struct text key, void *value)
+enum status store_limit_get(struct store_txn *txn, enum table table, struct text key, void *value)
 {
     struct limit_copies *copies = &txn->store->limits;
     const bool is_write = txn == &txn->store->write;
@@ -128,7 +128,8 @@ enum status store_value(struct store_txn *txn, enum table table, struct text key
            : table == TABLE_CREDITS        ? credits_get(txn, number, value)
            : table == TABLE_CURRENCIES     ? store_currency(txn, (uint32_t)number, value)
            : table == TABLE_CURRENCY_CODES ? store_currency_number(txn, key, value)
-           : table_is_copied(table)        ? limit_get(txn, table, key, value)
+           : table == TABLE_COUNTERS       ? store_counter_get(txn, key, value)
+           : table_is_copied(table)        ? store_limit_get(txn, table, key, value)
                                            : row_get(txn, table, key, value);
 }
 
@@ -178,6 +179,12 @@ static enum status row_put(struct store_txn *txn, enum table table, struct text 
     return status;
 }
 
+enum status store_limit_put(struct store_txn *txn, enum table table, struct text key,
+                            const void *value)
+{
+    return row_put(txn, table, key, value, false);
+}
+
 static void store_view_put(struct view *view, enum table table, struct text key, const void *value)
 {
     assert(key_valid(table, key));
@@ -187,7 +194,8 @@ static void store_view_put(struct view *view, enum table table, struct text key,
     const bool is_new = table_kinds[table].key == KEY_DENSE &&
                         get_u64((const uint8_t *)key.data) > view->count[table];
     struct store_txn *txn = txn_of(view);
-    const enum status status = table == TABLE_ACCOUNTS ? store_account_put(txn, value, is_new)
+    const enum status status = table == TABLE_ACCOUNTS   ? store_account_put(txn, value, is_new)
+                               : table == TABLE_COUNTERS ? store_counter_put(txn, key, value)
                                : table == TABLE_CURRENCIES
                                    ? store_currency_put(txn, value, is_new)
                                    : row_put(txn, table, key, value, is_new);

@@ -133,7 +133,7 @@ enum status store_walk_next(struct store_txn *txn, struct store_walk *walk, stru
     walk->key_size = row->key.size;
     memcpy(walk->key, row->key.data, row->key.size);
     if (walk->table == TABLE_ACCOUNTS) {
-        status = changes_get(txn, number_of(row->key), &row->value);
+        status = changes_get(txn, HELD_ACCOUNTS, number_of(row->key), &row->value);
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }

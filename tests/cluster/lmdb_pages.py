@@ -9,7 +9,7 @@ HEADER_BYTES = 16
 BRANCH = 1
 META_MAIN_ROOT, META_TRANSACTION = 128, 144
 TABLE_ROOT = 40
-COUNTERS_TAG, COUNTER_BYTES, COUNTER_USED = 17, 56, 24
+PAYERS_TAG, PAYER_BYTES = 34, 22  # with one counter, whose amount is the last byte
 
 
 def nodes(data, page):
@@ -87,12 +87,11 @@ def crc32c(data):
 
 
 def counter_set(cluster, number, used):
-    """Changes the amount in the only limit counter of a stopped node."""
+    """Changes the amount in the only limit counter of a stopped node, from 1 to 255."""
     with open(ledger_path(cluster, number), "r+b") as file:
         data = file.read()
-        page, = leaves(data, "counters")
+        page, = leaves(data, "payers")
         (key, _, at), = nodes(data, page)
-        row = bytearray(data[at:at + COUNTER_BYTES])
-        struct.pack_into("<Q", row, COUNTER_USED, used)
+        row = data[at:at + PAYER_BYTES - 1] + bytes([used])
         file.seek(at)
-        file.write(row + crc32c(bytes([COUNTERS_TAG, len(key)]) + key + row))
+        file.write(row + crc32c(bytes([PAYERS_TAG, len(key)]) + key + row))

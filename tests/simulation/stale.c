@@ -196,8 +196,9 @@ static struct raw_row *change_choose(void)
     uint64_t best = 0;
     for (uint32_t i = 0; i < stale.changed_count; i++) {
         const enum table table = stale.changed[i].table;
-        const bool decides = table < TABLE_ACCOUNT_EVENTS && table != TABLE_PAYMENTS &&
-                             table != TABLE_DIGESTS && table != TABLE_META;
+        const bool decides =
+            table >= TABLE_PAYERS || (table < TABLE_ACCOUNT_EVENTS && table != TABLE_PAYMENTS &&
+                                      table != TABLE_DIGESTS && table != TABLE_META);
         struct dice of_table;
         dice_seed(&of_table, salt + table);
         const uint64_t rank = (uint64_t)(decides && salt % 4 != 0) << 48 |

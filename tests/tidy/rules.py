@@ -23,7 +23,8 @@ MAY_INCLUDE = {
 # include a later rank. Prefixes in one string share a rank.
 ORDER = (
     "base/", "base/text/", "base/system/", "base/crypto/", "base/net/",
-    "ledger/model/", "ledger/api/", "ledger/storage/ ledger/storage/limits/", "ledger/dates/",
+    "ledger/model/", "ledger/api/",
+    "ledger/storage/ ledger/storage/held/ ledger/storage/limits/", "ledger/dates/",
     "ledger/rules/ ledger/rules/cards/ ledger/rules/credit/", "ledger/read/",
     "ledger/ledger.h", "ledger/engine/", "ledger/scrub/", "ledger/archive/", "ledger/",
     "consensus/consensus.h", "consensus/transport/", "consensus/log/", "consensus/raft/",

@@ -21,9 +21,9 @@ SLOW_MS = 50
 CHANGE_S = 0.3  # in this time a leader begins its next change of members
 GAPS_S = (0.05, 0.2, 0.5, 1.2)
 # A table, and three payments: one prepares, one writes to the table, one depends on that write.
-TABLES = 5 * [("counters", "hold", "release", "hold")] + \
+TABLES = 5 * [("payers", "hold", "release", "hold")] + \
     2 * [("references", "order", "order", "same-order")] + \
-    [("counters", "release", "hold", "hold"), ("followed", "hold", "release", "release"),
+    [("payers", "release", "hold", "hold"), ("followed", "hold", "release", "release"),
      ("payment_ids", "plain", "plain", "retry"), ("accounts", "plain", "plain", "plain"),
      ("payments", "plain", "plain", "retry")]
 

@@ -8,6 +8,7 @@
 #include "ledger/engine/internal.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/level.h"
+#include "ledger/storage/limits/payer_row.h"
 #include "ledger/storage/store_internal.h"
 #include "ledger/storage/store_parties.h"
 #include "tests/support/check.h"
@@ -202,13 +203,14 @@ static void fill(void)
         command = model_account_command(&world, i);
         run(&command);
     }
-    for (int i = 0; i < 3; i++) { /* random rules alone may never count a payment */
+    /* Random rules alone may never fill a payer's row, and so reach table `counters`. */
+    for (int i = 0; i < PAYER_COUNTERS_MAX + 3; i++) {
         command = (struct model_command){.kind = COMMAND_RULE_CREATE,
                                          .grant = {.id = i,
                                                    .holder = MODEL_NONE,
                                                    .debit = MODEL_NONE,
                                                    .credit = MODEL_NONE,
-                                                   .currency = i,
+                                                   .currency = i < 3 ? i : 0,
                                                    .max = 1000000,
                                                    .per = PERIOD_DAY}};
         run(&command);

@@ -22,8 +22,9 @@ int __wrap_mdb_txn_commit(MDB_txn *txn);
 
 int __wrap_mdb_get(MDB_txn *txn, MDB_dbi table, MDB_val *key, MDB_val *value)
 {
-    for (int i = 0; i < TABLE_COUNT && limit_reads > 0; i++) {
-        limit_reads += table_is_copied(i) && table == driver.ledger->store->tables[i] ? 1 : 0;
+    for (int i = 0; i < STORE_TABLE_COUNT && limit_reads > 0; i++) {
+        const bool is_limit = table_is_copied(i) || i == TABLE_PAYERS;
+        limit_reads += is_limit && table == driver.ledger->store->tables[i] ? 1 : 0;
     }
     return __real_mdb_get(txn, table, key, value);
 }
@@ -230,8 +231,8 @@ static void a_reader_neither_uses_nor_fills_the_copies(void **state)
     }
 }
 
-/* Flips a bit wherever the file has the 16 bytes of this amount. */
-static void amount_flip(u128 amount)
+/* Flips a bit wherever the file has the three bytes of this amount. */
+static void amount_flip(uint32_t amount)
 {
     char path[PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s/data.mdb", driver.dir);
@@ -239,8 +240,7 @@ static void amount_flip(u128 amount)
     const size_t size = (size_t)lseek(fd, 0, SEEK_END);
     uint8_t *file = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     assert_true(file != MAP_FAILED);
-    for (uint8_t *at = file;
-         (at = memmem(at, size - (size_t)(at - file), &amount, sizeof(amount))) != NULL;) {
+    for (uint8_t *at = file; (at = memmem(at, size - (size_t)(at - file), &amount, 3)) != NULL;) {
         *at ^= 1;
     }
     assert_int_equal(munmap(file, size) | close(fd), 0);
@@ -256,10 +256,10 @@ static void the_scrub_finds_corrupt_rows_that_have_copies(void **state)
     EXPECT(NOBODY, pay("bank", "bob", 1), OK);
     check_ok(ledger_commit(driver.ledger));
     for (int i = 0; i < 2; i++) {
-        const u128 amount = i == 0 ? MAX : USED;
+        const uint32_t amount = i == 0 ? MAX : USED;
         amount_flip(amount);
         check_status(scrub_all(driver.ledger, &position), STATUS_CORRUPT);
-        assert_non_null(strstr(ledger_damage(driver.ledger), i == 0 ? "=rules" : "=counters"));
+        assert_non_null(strstr(ledger_damage(driver.ledger), i == 0 ? "=rules" : "=payers"));
         ledger_damage_forget(driver.ledger);
         amount_flip(amount ^ 1);
     }

@@ -55,7 +55,7 @@ static void reopen(struct store_rig *rig)
 static uint32_t blocks(struct store_rig *rig)
 {
     struct changes *changes = NULL;
-    check_ok(changes_of(writer(rig), &changes));
+    check_ok(changes_of(writer(rig), HELD_ACCOUNTS, &changes));
     return changes->total;
 }
 

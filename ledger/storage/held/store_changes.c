@@ -1,5 +1,5 @@
 /*
- * The blocks of the account change log, and the row that counts them. Every block that this row
+ * The blocks of a change log, and the row that counts them. Every block that this row
  * counts must be there, so a damaged page cannot hide a change. docs/internals/formats.md has the
  * bytes.
  */
@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/mutant.h"
+#include "ledger/storage/limits/payer_row.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,7 @@ enum { ENTRY_HEAD_BYTES = 8, ENTRY_SIZE_BITS = 16, COUNTS_BYTES = 4 + 2 * CHANGE
 
 static_assert(ENTRY_HEAD_BYTES + ACCOUNT_ROW_BYTES_MAX <= CHANGES_BLOCK_BYTES,
               "a block has room for any account");
+static_assert((int)PAYER_ROW_BYTES_MAX <= (int)ACCOUNT_ROW_BYTES_MAX, "and for any payer");
 static_assert(CHANGES_SLICE_BLOCKS +
                       ACCOUNTS_CACHED_MAX / CHANGES_SLICES /
                           (CHANGES_BLOCK_BYTES / (ENTRY_HEAD_BYTES + ACCOUNT_ROW_BYTES_MAX)) <
@@ -22,6 +24,11 @@ static_assert(CHANGES_SLICE_BLOCKS +
               "a slice's count fits");
 
 static const uint64_t counts_key = 0;
+
+static enum table log_table(enum held_kind kind)
+{
+    return kind == HELD_ACCOUNTS ? TABLE_ACCOUNT_CHANGES : TABLE_PAYER_CHANGES;
+}
 
 static uint64_t block_key(uint32_t slice, uint32_t serial)
 {
@@ -40,73 +47,78 @@ static const char **entry_of(const struct changes *changes, uint64_t number)
     return &changes->entries[slice_of(changes, number)][place];
 }
 
-static enum status damaged(struct store_txn *txn, uint64_t key, const char *what)
+static enum status damaged(struct store_txn *txn, enum held_kind kind, uint64_t key,
+                           const char *what)
 {
-    return store_found_damage(txn, TABLE_ACCOUNT_CHANGES, key_of_number(&key), what);
+    return store_found_damage(txn, log_table(kind), key_of_number(&key), what);
 }
 
-static enum status counts_read(struct store_txn *txn, struct changes *changes)
+static enum status counts_read(struct store_txn *txn, enum held_kind kind, struct changes *changes)
 {
     struct text row = {0};
     uint64_t rows = 0;
-    enum status status =
-        store_get_head(txn, TABLE_ACCOUNT_CHANGES, key_of_number(&counts_key), &row);
+    enum status status = store_get_head(txn, log_table(kind), key_of_number(&counts_key), &row);
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     const uint32_t slots = row.size == COUNTS_BYTES ? get_u32((const uint8_t *)row.data) : 0;
     if (slots < ACCOUNTS_CACHED_MIN || slots > ACCOUNTS_CACHED_MAX || (slots & (slots - 1)) != 0) {
-        return damaged(txn, counts_key, "invalid block counts");
+        return damaged(txn, kind, counts_key, "invalid block counts");
     }
     changes->slots = slots;
     memcpy(changes->blocks, row.data + sizeof(slots), sizeof(changes->blocks));
     for (int slice = 0; slice < CHANGES_SLICES; slice++) {
         changes->total += changes->blocks[slice];
     }
-    status = store_count(txn, TABLE_ACCOUNT_CHANGES, &rows);
+    status = store_count(txn, log_table(kind), &rows);
     return status == STATUS_OK && rows != changes->total + 1
-               ? damaged(txn, counts_key, "LMDB counts other blocks than this row")
+               ? damaged(txn, kind, counts_key, "LMDB counts other blocks than this row")
                : status;
 }
 
-enum status changes_of(struct store_txn *txn, struct changes **changes)
+enum status changes_of(struct store_txn *txn, enum held_kind kind, struct changes **changes)
 {
-    if (txn->changes == NULL) {
+    if (txn->changes[kind] == NULL) {
         const size_t room = txn == &txn->store->write ? CHANGES_BLOCK_BYTES : 0;
-        txn->changes = calloc(1, sizeof(struct changes) + room);
-        const enum status status =
-            txn->changes != NULL ? counts_read(txn, txn->changes) : STATUS_NO_MEMORY;
+        txn->changes[kind] = calloc(1, sizeof(struct changes) + room);
+        const enum status status = txn->changes[kind] != NULL
+                                       ? counts_read(txn, kind, txn->changes[kind])
+                                       : STATUS_NO_MEMORY;
         if (status != STATUS_OK) {
-            changes_end(txn);
+            free(txn->changes[kind]);
+            txn->changes[kind] = NULL;
             return status;
         }
     }
-    *changes = txn->changes;
+    *changes = txn->changes[kind];
     return STATUS_OK;
 }
 
 void changes_end(struct store_txn *txn)
 {
-    if (txn->changes != NULL && txn->changes->total > 0) {
-        for (int slice = 0; slice < CHANGES_SLICES; slice++) {
-            free((void *)txn->changes->entries[slice]);
+    for (int kind = 0; kind < HELD_KINDS; kind++) {
+        struct changes *changes = txn->changes[kind];
+        const bool has_entries = changes != NULL && changes->total > 0;
+        for (int slice = 0; has_entries && slice < CHANGES_SLICES; slice++) {
+            free((void *)changes->entries[slice]);
         }
+        free(changes);
+        txn->changes[kind] = NULL;
     }
-    free(txn->changes);
-    txn->changes = NULL;
 }
 
 /* ---- reading ------------------------------------------------------------------------------- */
 
-static enum status block_read(struct store_txn *txn, uint32_t slice, uint32_t serial,
-                              enum status (*take)(struct store_txn *txn, uint64_t number,
-                                                  struct text row))
+static enum status block_read(struct store_txn *txn, enum held_kind kind, uint32_t slice,
+                              uint32_t serial,
+                              enum status (*take)(struct store_txn *txn, enum held_kind kind,
+                                                  uint64_t number, struct text row))
 {
     const uint64_t key = block_key(slice, serial);
     struct text block = {0};
-    enum status status = store_get(txn, TABLE_ACCOUNT_CHANGES, store_number_key(&key), &block);
+    enum status status = store_get(txn, log_table(kind), store_number_key(&key), &block);
     if (status == STATUS_NOT_FOUND) {
-        return damaged(txn, key, "the block is missing");
+        return damaged(txn, kind, key, "the block is missing");
     }
     for (size_t at = 0; status == STATUS_OK && at < block.size;) {
         const uint8_t *entry = (const uint8_t *)block.data + at;
@@ -115,41 +127,43 @@ static enum status block_read(struct store_txn *txn, uint32_t slice, uint32_t se
         const uint64_t number = head >> ENTRY_SIZE_BITS;
         const size_t size = (uint16_t)head;
         if (size == 0 || size > left - ENTRY_HEAD_BYTES || number == 0 ||
-            slice_of(txn->changes, number) != slice) {
-            return damaged(txn, key, "invalid block");
+            slice_of(txn->changes[kind], number) != slice) {
+            return damaged(txn, kind, key, "invalid block");
         }
-        status = take(txn, number, (struct text){block.data + at + ENTRY_HEAD_BYTES, size});
+        status = take(txn, kind, number, (struct text){block.data + at + ENTRY_HEAD_BYTES, size});
         at += ENTRY_HEAD_BYTES + size;
     }
     return status;
 }
 
-enum status changes_read(struct store_txn *txn, uint32_t slice,
-                         enum status (*take)(struct store_txn *txn, uint64_t number,
-                                             struct text row))
+enum status changes_read(struct store_txn *txn, enum held_kind kind, uint32_t slice,
+                         enum status (*take)(struct store_txn *txn, enum held_kind kind,
+                                             uint64_t number, struct text row))
 {
     struct changes *changes = NULL;
-    enum status status = changes_of(txn, &changes);
+    enum status status = changes_of(txn, kind, &changes);
     for (uint32_t serial = 0; status == STATUS_OK && serial < changes->blocks[slice]; serial++) {
-        status = block_read(txn, slice, serial, take);
+        status = block_read(txn, kind, slice, serial, take);
     }
     return status;
 }
 
-static enum status entry_note(struct store_txn *txn, uint64_t number, struct text row)
+static enum status entry_note(struct store_txn *txn, enum held_kind kind, uint64_t number,
+                              struct text row)
 {
-    const char **entry = entry_of(txn->changes, number);
+    const char **entry = entry_of(txn->changes[kind], number);
     if (*entry == NULL || !MUTANT("oldest-change-wins")) {
         *entry = row.data - ENTRY_HEAD_BYTES;
     }
     return STATUS_OK;
 }
 
-enum status changes_get(struct store_txn *txn, uint64_t number, struct text *row)
+enum status changes_get(struct store_txn *txn, enum held_kind kind, uint64_t number,
+                        struct text *row)
 {
     assert(txn != &txn->store->write);
     struct changes *changes = NULL;
-    enum status status = changes_of(txn, &changes);
+    enum status status = changes_of(txn, kind, &changes);
     const uint32_t slice =
         status == STATUS_OK && changes->total > 0 ? slice_of(changes, number) : 0;
     if (status != STATUS_OK || changes->blocks[slice] == 0) {
@@ -158,7 +172,7 @@ enum status changes_get(struct store_txn *txn, uint64_t number, struct text *row
     if (changes->entries[slice] == NULL) {
         changes->entries[slice] =
             (const char **)calloc(slice_slots(changes->slots), sizeof(const char *));
-        status = changes->entries[slice] != NULL ? changes_read(txn, slice, entry_note)
+        status = changes->entries[slice] != NULL ? changes_read(txn, kind, slice, entry_note)
                                                  : STATUS_NO_MEMORY;
         if (status != STATUS_OK) {
             free((void *)changes->entries[slice]);
@@ -176,9 +190,9 @@ enum status changes_get(struct store_txn *txn, uint64_t number, struct text *row
 
 /* ---- writing ------------------------------------------------------------------------------- */
 
-static enum status block_write(struct store_txn *txn)
+static enum status block_write(struct store_txn *txn, enum held_kind kind)
 {
-    struct changes *changes = txn->changes;
+    struct changes *changes = txn->changes[kind];
     if (changes->size == 0) {
         return STATUS_OK;
     }
@@ -187,19 +201,20 @@ static enum status block_write(struct store_txn *txn)
     changes->blocks[changes->slice]++;
     changes->total++;
     changes->size = 0;
-    return store_put(txn, TABLE_ACCOUNT_CHANGES, store_number_key(&key), block, MDB_NOOVERWRITE);
+    return store_put(txn, log_table(kind), store_number_key(&key), block, MDB_NOOVERWRITE);
 }
 
-enum status changes_append(struct store_txn *txn, uint64_t number, struct text row)
+enum status changes_append(struct store_txn *txn, enum held_kind kind, uint64_t number,
+                           struct text row)
 {
-    struct changes *changes = txn->changes;
-    assert(changes->total == 0 || changes->slots == txn->store->accounts.slots_count);
-    changes->slots = txn->store->accounts.slots_count;
+    struct changes *changes = txn->changes[kind];
+    assert(changes->total == 0 || changes->slots == txn->store->held[kind].slots_count);
+    changes->slots = txn->store->held[kind].slots_count;
     const uint32_t slice = slice_of(changes, number);
     assert(slice < CHANGES_SLICES && row.size > 0 && row.size <= ACCOUNT_ROW_BYTES_MAX);
     const bool fits = slice == changes->slice &&
                       changes->size + ENTRY_HEAD_BYTES + row.size <= store_sizes.change_block_bytes;
-    const enum status status = fits ? STATUS_OK : block_write(txn);
+    const enum status status = fits ? STATUS_OK : block_write(txn, kind);
     uint8_t *entry = changes->block + changes->size;
     put_u64(entry, number << ENTRY_SIZE_BITS | row.size);
     memcpy(entry + ENTRY_HEAD_BYTES, row.data, row.size);
@@ -208,28 +223,30 @@ enum status changes_append(struct store_txn *txn, uint64_t number, struct text r
     return status;
 }
 
-enum status changes_drop(struct store_txn *txn, uint32_t slice)
+enum status changes_drop(struct store_txn *txn, enum held_kind kind, uint32_t slice)
 {
-    struct changes *changes = txn->changes;
+    struct changes *changes = txn->changes[kind];
     enum status status = STATUS_OK;
     assert(changes->size == 0);
     while (status == STATUS_OK && changes->blocks[slice] > 0) {
         const uint64_t key = block_key(slice, --changes->blocks[slice]);
         changes->total--;
-        status = store_delete(txn, TABLE_ACCOUNT_CHANGES, store_number_key(&key));
-        status = status == STATUS_NOT_FOUND ? damaged(txn, key, "the block is missing") : status;
+        status = store_delete(txn, log_table(kind), store_number_key(&key));
+        status =
+            status == STATUS_NOT_FOUND ? damaged(txn, kind, key, "the block is missing") : status;
     }
     return status;
 }
 
-enum status changes_finish(struct store_txn *txn)
+enum status changes_finish(struct store_txn *txn, enum held_kind kind)
 {
-    const enum status status = block_write(txn);
+    const enum status status = block_write(txn, kind);
     uint8_t bytes[COUNTS_BYTES];
-    put_u32(bytes, txn->store->accounts.slots_count);
-    memcpy(bytes + sizeof(uint32_t), txn->changes->blocks, sizeof(txn->changes->blocks));
+    put_u32(bytes, txn->store->held[kind].slots_count);
+    memcpy(bytes + sizeof(uint32_t), txn->changes[kind]->blocks,
+           sizeof(txn->changes[kind]->blocks));
     const struct text counts = {(const char *)bytes, sizeof(bytes)};
     return status == STATUS_OK
-               ? store_put(txn, TABLE_ACCOUNT_CHANGES, store_number_key(&counts_key), counts, 0)
+               ? store_put(txn, log_table(kind), store_number_key(&counts_key), counts, 0)
                : status;
 }
