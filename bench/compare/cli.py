@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import dataclasses
+import functools
 import json
 import os
 import re
@@ -112,7 +113,7 @@ def paired(options, command):
     if any(load.round_trip_ms or load.flush_ms for load in wanted):
         payledger.helpers(options.build)  # fails now rather than after the first loads
     with contextlib.closing(workspace.Workspace(options.dir)) as space:
-        makers = {pairs.OURS: lambda: payledger.Payledger(space, options.build)}
+        makers = {pairs.OURS: functools.partial(payledger.Payledger, space, options.build)}
         if options.what == "postgres":
             makers[pairs.OTHER] = lambda: postgres.Postgres(space)
         elif options.what == "tigerbeetle":

@@ -25,6 +25,8 @@ class Load:
     driver: Callable[[Payledger, Workload], Result] | None = None  # None: the system's own
     # The other side of its pairs is the same cluster without the driver.
     against_itself: bool = False
+    # Without --against, the other side of its pairs is another cluster without the driver.
+    against_plain: bool = False
     round_trip_ms: float = 0  # between any two nodes; the same for a whole group
     flush_ms: int = 0  # added to every flush; the same for a whole group
     once_s: int = 0  # one round of so many seconds, instead of several short ones
@@ -47,6 +49,15 @@ def distant(round_trip_ms: int, name: str, what: str, workload: Workload) -> Loa
 FULL = Workload(clients=4, payments=8189, more=LEADER)
 ORDERS = Workload(clients=4, payments=1000, accounts=MILLION, ids="random", shape="order",
                   more=LEADER)
+
+
+def payers(name: str, accounts: int, warm_up_s: int) -> Load:
+    """The warm-up creates most counters, and fills the change logs."""
+    workload = dataclasses.replace(FULL, accounts=accounts)
+    return Load(name, f"`full` with an API key, under rules, {accounts:,} payers", name, workload,
+                drivers.under_limits, against_plain=True,
+                after=dataclasses.replace(workload, seconds=warm_up_s))
+
 
 READ_LOADS = (
     Load("read", "1 client reads balances", "reads", pool(1, LEADER + READS)),
@@ -72,7 +83,9 @@ LOADS = (
     Load("full", "4 clients, batches of 8,189", "batches", FULL),
     Load("random", "4 clients, batches of 8,189, random ids", "batches",
          dataclasses.replace(FULL, ids="random")),
-    Load("limits", "`full` with an API key, under rules", "limits", FULL, drivers.under_limits),
+    payers("limits", FULL.accounts, 2),
+    payers("limits-200k", 200_000, 15),
+    payers("limits-1m", MILLION, 60),
     Load("used", "`full` after 8 s of orders, random ids", "used", FULL,
          after=dataclasses.replace(ORDERS, accounts=FULL.accounts, seconds=8)),
     # It comes first in its group, and fills the account cache for the other two.

@@ -40,35 +40,39 @@ def ratios(content: Result, load: Load, name: str, other: str = OTHER) -> list[f
     return [one for one in each if one is not None]
 
 
-def run(space: workspace.Workspace, makers: dict[str, Callable[[], Any]], wanted: list[Load],
+def run(space: workspace.Workspace, makers: dict[str, Callable[..., Any]], wanted: list[Load],
         content: Result, save: Callable[[Result], None]) -> None:
     """Adds the rounds to `content`, which gives the seconds and pairs. makers: for each side."""
     for _, members in itertools.groupby(wanted, lambda load: load.group):
         group = list(members)
+        is_plain = group[0].against_plain and OTHER not in makers
         with contextlib.ExitStack() as stack:
             systems = {}
-            for which, make in makers.items():
+            plain = {OTHER: lambda: makers[OURS](label="plain")} if is_plain else {}
+            for which, make in (makers | plain).items():
                 systems[which] = stack.enter_context(contextlib.closing(make()))
                 if group[0].round_trip_ms or group[0].flush_ms:
                     systems[which].slow_down(group[0].round_trip_ms, group[0].flush_ms)
                 systems[which].start()
                 systems[which].pause()
             for load in group:
-                for system in systems.values():
+                sides = [(which, system, None if is_plain and which == OTHER else load.driver)
+                         for which, system in systems.items()]
+                if load.against_itself:
+                    sides = [(OURS, systems[OURS], load.driver), (OTHER, systems[OURS], None)]
+                for _, system, driver in sides:
                     if load.after is not None:
-                        rounds.measure(space, system, load.after, settle_s=SETTLE_S)
+                        rounds.measure(space, system, load.after, settle_s=SETTLE_S,
+                                       run=driver and functools.partial(driver, system))
                 for number in range(1 if load.once_s else content["pairs"]):
-                    content["rounds"] += _pair(space, systems, load,
+                    content["rounds"] += _pair(space, sides, load,
                                                load.once_s or content["seconds"], number)
                     save(content)
 
 
-def _pair(space: workspace.Workspace, systems: dict[str, Any], load: Load, seconds: int,
+def _pair(space: workspace.Workspace, sides: list[tuple[str, Any, Any]], load: Load, seconds: int,
           number: int) -> list[Result]:
     workload = dataclasses.replace(load.workload, seconds=seconds, warmup=1)
-    sides = [(which, system, load.driver) for which, system in systems.items()]
-    if load.against_itself:
-        sides = [(OURS, systems[OURS], load.driver), (OTHER, systems[OURS], None)]
     rows = []
     for which, system, driver in sides if number % 2 == 0 else reversed(sides):
         row = rounds.measure(space, system, workload, settle_s=SETTLE_S,
