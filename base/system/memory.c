@@ -31,6 +31,11 @@ void *memory_map(size_t size)
     return memory;
 }
 
+void memory_prefer_small(void *memory, size_t size)
+{
+    (void)madvise(memory, size, MADV_NOHUGEPAGE);
+}
+
 void memory_unmap(void *memory, size_t size)
 {
     if (memory != NULL) {

@@ -15,6 +15,8 @@ void memory_prefer_huge(void *memory, size_t size);
 /* Zeroed and aligned memory, of which only the written pages count; NULL: none. Prefers huge pages.
  */
 void *memory_map(size_t size);
+/* Takes that back, for a table that may have few rows far apart. */
+void memory_prefer_small(void *memory, size_t size);
 /* NULL is allowed. */
 void memory_unmap(void *memory, size_t size);
 

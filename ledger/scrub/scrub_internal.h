@@ -45,7 +45,7 @@ struct scrub {
     /* By account number: how many entries this pass has seen it have. That count never falls, so
      * only a later entry needs a look-up of the account. May be NULL. */
     uint64_t *entries;
-    /* Likewise, in a pass in pieces: the newest seq that the payer's row has counted. */
+    /* Likewise, in a pass in pieces: what the payer's row has counted (scrub_rules.c). */
     uint64_t *counted;
     const struct scrub_known *known; /* may be NULL */
     uint64_t passed_over;            /* contradictions of the present pass */

@@ -117,7 +117,7 @@ enum status scrub_account(struct scrub *scrub, const struct store_row *row, cons
     if (status == STATUS_OK && account->main != 0) {
         status = scrub_expiring_account(scrub, row, account);
     }
-    if (status == STATUS_OK && scrub->rows[TABLE_RULES] > 0) {
+    if (status == STATUS_OK) {
         status = scrub_payer(scrub, row, number);
     }
     if (scrub->entries != NULL && number <= scrub->begin.accounts_count) {

@@ -5,7 +5,6 @@
 #include "ledger/scrub/scrub_internal.h"
 
 #include "ledger/model/level.h"
-#include "ledger/model/rule_row.h"
 #include "ledger/read/read_rules.h"
 #include "ledger/rules/limit.h"
 #include "ledger/storage/limits/payer_row.h"
@@ -133,26 +132,41 @@ static uint64_t *counted_of(const struct scrub *scrub, uint64_t account)
     return is_noted ? &scrub->counted[account] : NULL;
 }
 
-/* Notes how new the row is, because each piece of a pass would read the change log again. */
-static enum status payer_read(struct scrub *scrub, uint64_t account, struct payer *payer)
+/*
+ * Each piece of a pass would read the change log again, so the pass notes one number for each
+ * payer: the oldest of its counters' last changes, and above that a mark for each of their rules.
+ */
+enum { NOTE_SEQ_BITS = 53, NOTE_MARKS = 64 - NOTE_SEQ_BITS };
+
+static uint64_t rule_mark(uint64_t rule_seq)
 {
-    struct text row = {0};
-    const enum status status = store_payer_row(scrub->txn, account, &row);
-    if (status != STATUS_OK || !payer_row_read(row, account, payer)) {
-        return status == STATUS_OK ? STATUS_CORRUPT : status;
+    return UINT64_C(1) << (NOTE_SEQ_BITS + rule_seq % NOTE_MARKS);
+}
+
+static uint64_t payer_note(const struct payer *payer)
+{
+    static_assert(SEQ_MAX >> NOTE_SEQ_BITS == 0, "a seq leaves room for the marks");
+    uint64_t oldest = SEQ_MAX;
+    uint64_t marks = 0;
+    for (const struct counter *one = payer->counters; one < payer->counters + payer->count; one++) {
+        oldest = one->changed_seq < oldest ? one->changed_seq : oldest;
+        marks |= rule_mark(one->rule_seq);
     }
-    uint64_t *counted = counted_of(scrub, account);
-    for (uint32_t i = 0; counted != NULL && i < payer->count; i++) {
-        const uint64_t seq = payer->counters[i].changed_seq;
-        *counted = seq > *counted ? seq : *counted;
-    }
-    return STATUS_OK;
+    return payer->has_more ? 0 : marks | oldest;
 }
 
 enum status scrub_payer(struct scrub *scrub, const struct store_row *row, uint64_t account)
 {
+    struct text bytes = {0};
     struct payer payer;
-    enum status status = payer_read(scrub, account, &payer);
+    enum status status = store_payer_row(scrub->txn, account, &bytes);
+    if (status != STATUS_OK || !payer_row_read(bytes, account, &payer)) {
+        return status == STATUS_OK ? STATUS_CORRUPT : status;
+    }
+    uint64_t *note = counted_of(scrub, account);
+    if (note != NULL) {
+        *note = payer_note(&payer);
+    }
     for (uint32_t i = 0; status == STATUS_OK && i < payer.count; i++) {
         status = counter_check(scrub, row, &payer.counters[i]);
     }
@@ -217,34 +231,18 @@ enum status rule_end_scrub(struct scrub *scrub, const struct store_row *row, uin
     return change_reached(scrub, row, seq, scrub->command.rule_end.id, &rule);
 }
 
-/* *is_known: it is in a payer's row that this pass has seen to be newer than `record`. */
-static enum status counter_find(struct scrub *scrub, const struct rule *rule, uint64_t account,
-                                struct counter *counter, bool *is_known)
-{
-    uint8_t room[COUNTER_KEY_BYTES];
-    const struct text key = counter_key(room, rule->seq, account);
-    const uint64_t *counted = counted_of(scrub, account);
-    if (counted != NULL && *counted >= scrub->record.decision.seq) {
-        struct store_row row;
-        const enum status status = store_row_at(scrub->txn, TABLE_COUNTERS, key, &row);
-        *is_known = status == STATUS_NOT_FOUND;
-        return status == STATUS_OK ? counter_row_read(key, row.value, counter)
-               : *is_known         ? STATUS_OK
-                                   : status;
-    }
-    struct payer payer;
-    const enum status status = counted != NULL ? payer_read(scrub, account, &payer) : STATUS_OK;
-    return status == STATUS_OK ? store_value(scrub->txn, TABLE_COUNTERS, key, counter) : status;
-}
-
 static enum status share_reached(struct scrub *scrub, const struct store_row *row,
                                  const struct rule *rule, const struct share *share)
 {
     const struct decision *decision = &scrub->record.decision;
+    const uint64_t *note = counted_of(scrub, share->account);
+    if (note != NULL && (*note & rule_mark(rule->seq)) != 0 && (*note & SEQ_MAX) >= decision->seq) {
+        return STATUS_OK;
+    }
     struct counter counter;
-    bool is_known = false;
-    const enum status status = counter_find(scrub, rule, share->account, &counter, &is_known);
-    if (status != STATUS_OK || is_known) {
+    const enum status status =
+        store_counter_since(scrub->txn, rule->seq, share->account, decision->seq, &counter);
+    if (status != STATUS_OK) {
         return scrub_referred(scrub, row, status, "a counter that it moved is missing");
     }
     if (counter.first_seq == decision->seq) {

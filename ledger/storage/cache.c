@@ -51,7 +51,9 @@ void cache_clear(struct cache *cache)
     memory_unmap(cache->slots, (size_t)cache->slots_count * cache->slot_bytes);
     memory_unmap(cache->names, cache->names_count * sizeof(*cache->names));
     free(cache->dirty);
-    *cache = (struct cache){.slots_count = cache->slots_count, .slot_bytes = cache->slot_bytes};
+    *cache = (struct cache){.slots_count = cache->slots_count,
+                            .slot_bytes = cache->slot_bytes,
+                            .is_sparse = cache->is_sparse};
 }
 
 void *cache_find(const struct cache *cache, uint64_t number)
@@ -90,6 +92,9 @@ static bool tables_take(struct cache *cache)
     if (cache->slots == NULL || cache->dirty == NULL || cache->names == NULL) {
         cache_clear(cache);
         return false;
+    }
+    if (cache->is_sparse) {
+        memory_prefer_small(cache->slots, (size_t)cache->slots_count * cache->slot_bytes);
     }
     return true;
 }

@@ -21,6 +21,7 @@ struct cache {
     unsigned char *slots; /* each is a number (0: empty), then a value */
     uint64_t *dirty;      /* one bit for each slot */
     uint64_t *names;      /* hints by the hash of the name; 0: none */
+    bool is_sparse;       /* rows may be few and far apart, so huge pages would waste memory */
     uint32_t names_count; /* grows with the rows, so that few rows need few cache lines */
 };
 

@@ -25,6 +25,7 @@ struct store;
  * return point into LMDB's map and are valid until the transaction ends or (for the write
  * transaction) the next write.
  */
+struct counter;
 struct store_txn;
 
 struct store_options {
@@ -147,6 +148,10 @@ void store_warm_account(struct store_txn *txn, uint64_t number);
 void store_warm_payer(struct store_txn *txn, uint64_t account);
 /* A valid row of ledger/storage/limits/payer_row.h, borrowed until the next write. */
 enum status MUST_CHECK store_payer_row(struct store_txn *txn, uint64_t account, struct text *row);
+/* For readers: a counter, or an older one that has changed since `seq`, which is cheaper to read.
+ */
+enum status MUST_CHECK store_counter_since(struct store_txn *txn, uint64_t rule_seq,
+                                           uint64_t account, uint64_t seq, struct counter *counter);
 /* Prefetches what the writer's look-up of an id or a reference will read from the filters. */
 void store_warm_key(struct store_txn *txn, enum table table, struct text key);
 enum status MUST_CHECK store_currency_number(struct store_txn *txn, struct text code,

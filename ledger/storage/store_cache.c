@@ -29,8 +29,8 @@ void store_cache_init(struct store *store, uint32_t accounts)
     while (store->slots_wanted < accounts) {
         store->slots_wanted *= 2;
     }
-    held_init(store, HELD_ACCOUNTS);
-    held_init(store, HELD_PAYERS);
+    held_init(store, HELD_ACCOUNTS, ACCOUNTS_CACHED_DEFAULT);
+    held_init(store, HELD_PAYERS, ACCOUNTS_CACHED_DEFAULT);
     cache_init(&store->currencies, CURRENCY_SLOTS, sizeof(struct currency));
 }
 

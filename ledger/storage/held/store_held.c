@@ -16,9 +16,10 @@ enum { HELD_STEP_BYTES = 8 };
 static_assert(CACHE_NUMBER_BYTES + sizeof(struct held_row) == HELD_SLOT_BYTES,
               "a row takes two cache lines");
 
-void held_init(struct store *store, enum held_kind kind)
+void held_init(struct store *store, enum held_kind kind, uint32_t slots)
 {
-    cache_init(&store->held[kind], ACCOUNTS_CACHED_DEFAULT, sizeof(struct held_row));
+    cache_init(&store->held[kind], slots, sizeof(struct held_row));
+    store->held[kind].is_sparse = kind == HELD_PAYERS;
 }
 
 void held_clear(struct store *store, enum held_kind kind)
@@ -131,7 +132,7 @@ static enum status log_shorten(struct store_txn *txn, enum held_kind kind, uint6
 static void slots_set(struct store *store, enum held_kind kind, uint32_t slots)
 {
     held_clear(store, kind);
-    cache_init(&store->held[kind], slots, sizeof(struct held_row));
+    held_init(store, kind, slots);
 }
 
 /* A log fits only a cache of the size that wrote it, so a change of size folds it first. */

@@ -28,7 +28,7 @@ static inline struct text held_text(const struct held_row *held)
     return (struct text){.data = (const char *)bytes, .size = held->size};
 }
 
-void held_init(struct store *store, enum held_kind kind);
+void held_init(struct store *store, enum held_kind kind, uint32_t slots);
 /* Forgets all, also what was not written. */
 void held_clear(struct store *store, enum held_kind kind);
 /* Takes in the change log. The write transaction has just begun, and holds nothing. */

@@ -49,6 +49,27 @@ enum status store_counter_get(struct store_txn *txn, struct text key, struct cou
     return store_limit_get(txn, TABLE_COUNTERS, key, counter);
 }
 
+/* Both tables are read before the change log. A counter that has moved is in `counters`. */
+enum status store_counter_since(struct store_txn *txn, uint64_t rule_seq, uint64_t account,
+                                uint64_t seq, struct counter *counter)
+{
+    uint8_t room[COUNTER_KEY_BYTES];
+    const struct text key = counter_key(room, rule_seq, account);
+    enum status status = store_limit_get(txn, TABLE_COUNTERS, key, counter);
+    if (status != STATUS_NOT_FOUND || account == 0) {
+        return status;
+    }
+    struct text row = {0};
+    struct payer payer;
+    status = store_get_plain(txn, TABLE_PAYERS, store_number_key(&account), &row);
+    if (status == STATUS_OK && payer_row_read(row, account, &payer) &&
+        payer_row_get(row, rule_seq, account, counter) && counter->changed_seq >= seq) {
+        return STATUS_OK;
+    }
+    return status == STATUS_OK || status == STATUS_NOT_FOUND ? store_counter_get(txn, key, counter)
+                                                             : status;
+}
+
 /* Moves the counters of ended rules to table `counters`. Their last record then owns their rows. */
 static enum status ended_move(struct store_txn *txn, struct payer *payer)
 {

@@ -2,7 +2,7 @@
 #include "ledger/storage/store_internal.h"
 #include "tests/support/store_rig.h"
 
-#include <string.h>
+#include <sys/mman.h>
 
 /* Payers are this far apart, so that a few of them fill several slices. */
 enum { PAYERS = 40, SPACING = 300, RULES = 3 };
@@ -137,13 +137,33 @@ static void changed_counters_count_as_pages(void **state)
     assert_int_equal(rig->store->rows_put[TABLE_PAYERS], 0);
 }
 
+static void payers_far_apart_take_a_page_each(void **state)
+{
+    enum { PAGE_BYTES = 4096 };
+    struct sums sums = {0};
+    begin(state, 1);
+    for (uint64_t payer = 0; payer < PAYERS; payer++) {
+        count(&sums, payer, 0);
+    }
+    struct cache *cache = &rig->store->held[HELD_PAYERS];
+    assert_non_null(cache_place(cache, cache->slots_count / 2));
+    static unsigned char resident[(size_t)ACCOUNTS_CACHED_DEFAULT * HELD_SLOT_BYTES / PAGE_BYTES];
+    assert_int_equal(mincore(cache->slots, sizeof(resident) * PAGE_BYTES, resident), 0);
+    uint32_t pages = 0;
+    for (size_t i = 0; i < sizeof(resident); i++) {
+        pages += resident[i] & 1;
+    }
+    assert_in_range(pages, 1, PAYERS + 1);
+}
+
 #define TEST(test) cmocka_unit_test_setup_teardown(test, store_rig_set_up, store_rig_tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_small_ledger_loses_no_count), TEST(a_ledger_with_a_log_loses_no_count),
-        TEST(payers_that_share_slots_lose_no_count), TEST(changed_counters_count_as_pages)};
+        TEST(payers_that_share_slots_lose_no_count), TEST(changed_counters_count_as_pages),
+        TEST(payers_far_apart_take_a_page_each)};
     dice = test_seed();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

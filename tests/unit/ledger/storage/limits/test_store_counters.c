@@ -164,10 +164,62 @@ static void a_stale_or_wrong_row_is_found(void **state)
     assert_non_null(strstr(error, "table=payers"));
 }
 
+/* The row goes back to before a payment, and then counts one under another rule. */
+static void a_stale_counter_is_found_beside_a_newer_one(void **state)
+{
+    (void)state;
+    struct command rules[] = {make_rule("shop", "alice", 100, PERIOD_DAY),
+                              make_rule("bob", "alice", 100, PERIOD_DAY)};
+    for (size_t i = 0; i < ARRAY_COUNT(rules); i++) {
+        rules[i].rule_create.credit = rules[i].rule_create.id;
+        EXPECT(NOBODY, rules[i], OK);
+    }
+    EXPECT(NOBODY, pay("alice", "shop", 10), OK);
+    const struct counter older = payer_read().counters[0];
+    EXPECT(NOBODY, pay("alice", "shop", 90), OK);
+    EXPECT(NOBODY, pay("alice", "bob", 1), OK);
+    planted = payer_read();
+    planted_account = alice();
+    check_ok(ledger_commit(driver.ledger));
+    driver_resign(&driver);
+    driver.damaged = true;
+    planted.counters[0] = older;
+    driver_change(&driver, plant);
+    damage_check(scrub_pass(SCRUB_IN_PIECES), "lacks this payment");
+    planted.counters[0] = planted.counters[--planted.count];
+    driver_change(&driver, plant);
+    damage_check(scrub_pass(SCRUB_IN_PIECES), "is missing");
+}
+
+/* Otherwise each node would take a contradiction that all share for a fault of its own disk. */
+static void a_peer_repeats_a_finding_about_a_counter(void **state)
+{
+    (void)state;
+    rule_add(0, 100);
+    EXPECT(NOBODY, pay("alice", "shop", 30), OK);
+    planted = payer_read();
+    planted.counters[0].used = 101;
+    planted_account = alice();
+    check_ok(ledger_commit(driver.ledger));
+    driver_resign(&driver);
+    driver.damaged = true;
+    driver_change(&driver, plant);
+    struct scrub *scrub = NULL;
+    struct scrub_finding finding;
+    bool done = false;
+    check_ok(scrub_open(&scrub, driver.ledger, SCRUB_AT_ONCE));
+    check_status(scrub_step(scrub, UINT32_MAX, &done), STATUS_CORRUPT);
+    assert_true(scrub_contradicts(scrub, &finding));
+    scrub_close(scrub);
+    assert_int_equal(scrub_again(driver.ledger, &finding), SCRUB_SAME);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(counters_beyond_the_row_limit_like_the_others),
                                        TEST(ended_rules_make_room_and_the_others_keep_their_count),
-                                       TEST(a_stale_or_wrong_row_is_found)};
+                                       TEST(a_stale_or_wrong_row_is_found),
+                                       TEST(a_stale_counter_is_found_beside_a_newer_one),
+                                       TEST(a_peer_repeats_a_finding_about_a_counter)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
