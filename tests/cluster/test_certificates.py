@@ -154,8 +154,8 @@ async def a_broken_peer_harms_nobody(run):
     short = struct.pack("<BBBBIQ", 3, 0, 2, 0, 0, 1) + b"x"
     vote = struct.pack("<BBBBIQQQQQQ", 3, 0, 2, 0, 0, 40, 2**64 - 2, victim, 2**40, 2**40, 1)
     good, bad = uuid.uuid4(), uuid.uuid4()
-    # Raft hears a peer that reports its log as earlier releases do, without comparing histories.
-    log = item(6, struct.pack("<QQ65x", victim, 1))
+    # Raft hears a peer that reports its log, and sends no history to compare.
+    log = item(6, struct.pack("<QQ101x", victim, 1))
     items = log + forwarded(book.bank, account, good, b'{"a":1}') + \
         forwarded(book.bank, account, bad, b'{"a":nonsense}')
     for target in others:
