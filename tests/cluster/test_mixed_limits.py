@@ -27,6 +27,7 @@ WAVE_REQUESTS = 24  # in flight together, so that changes and payments share log
 WAVES_MAX = 1000  # only ends a history that never has the required outcomes
 # A node that diverges replaces its ledger, so equal digests alone would prove too little.
 DIFFERENCE = (DISPUTE, "outcome difference", " differs ", "a different digest")
+EXPECTED_NOTICE = "settings_differ"  # the defaults of the two releases differ
 # The random requests must have each of these outcomes under each leader.
 REQUIRED = {
     *(f"{kind}.{verb} ok" for kind in ("rule", "mandate") for verb in ("create", "update", "end")),
@@ -222,7 +223,8 @@ class History:
 async def check_no_difference(cluster):
     for number in cluster.nodes:
         for line in cluster.log_text(number).splitlines():
-            assert not any(text in line for text in DIFFERENCE), f"node {number}: {line}"
+            if EXPECTED_NOTICE not in line:
+                assert not any(text in line for text in DIFFERENCE), f"node {number}: {line}"
     assert await cluster.metric_sum("payledger_outcome_differences_total") == 0
 
 
