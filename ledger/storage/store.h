@@ -18,6 +18,7 @@
 #include "ledger/model/row.h"
 #include "ledger/model/state.h"
 
+struct counter;
 struct store;
 
 /*
@@ -25,7 +26,6 @@ struct store;
  * return point into LMDB's map and are valid until the transaction ends or (for the write
  * transaction) the next write.
  */
-struct counter;
 struct store_txn;
 
 struct store_options {
