@@ -20,10 +20,11 @@ WAYS_MAX = 64  # for one row; further ones are less likely
 WHOLES_MAX = 10_000  # with more unmatched rows, the files do not belong to the account
 OTHER = {"bank": "book", "book": "bank"}
 COLUMNS = {"bank": "statement, source, day, ?, reference, texts, fee, row_texts",
-           "book": "source, day, ?, reference, key"}
+           "book": "source, day, ?, reference, key, original"}
 ALL_NAMES = """
 DELETE FROM names;
-INSERT INTO names SELECT DISTINCT '', fold(key), key, 0 FROM book WHERE key != '';
+INSERT INTO names SELECT '', fold(key), key, 0
+FROM (SELECT key FROM book UNION SELECT original FROM book) WHERE key != '';
 CREATE TABLE nameless (n INTEGER PRIMARY KEY);
 """
 # A line that names a payment is matched by that reference or not at all.
@@ -91,7 +92,8 @@ def match_named(matcher: Matcher) -> None:
     if not matcher.exists("open_bank WHERE texts != ''"):
         return
     sql.executescript(f"DELETE FROM names; {NAMES_OF_ANY_AMOUNT};"
-                      "CREATE INDEX book_key ON book (key);"
+                      "CREATE INDEX IF NOT EXISTS book_key ON book (key);"
+                      "DROP TABLE IF EXISTS naming;"
                       "CREATE TABLE naming (payment, amount, line, part, fee);"
                       "CREATE INDEX naming_payment ON naming (payment)")
 

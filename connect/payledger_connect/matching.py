@@ -2,9 +2,11 @@
 
 Each round chooses at most one ledger reference for each open bank line, and then pairs the lines
 and payments that have the same one. A line costs a few index lookups for each of its words.
+Captures and refunds that stay open get further rounds under the reference of their original.
 """
 from __future__ import annotations
 
+import contextlib
 import re
 import sqlite3
 import unicodedata
@@ -16,13 +18,16 @@ from .bank_values import CUT_LENGTHS, TEXTS_MAX, Line
 Choice = Callable[[str, List[str]], Optional[str]]  # from an amount and texts to a reference
 # Amounts are text, because SQLite's integers have only 64 bits. Days are ordinals. A key is a
 # reference in the form of `key_of`, and `texts` has a line's keys, one a line. A fee has no
-# texts, so that it can be part of a whole day. Those of its row are in `row_texts`.
+# texts, so that it can be part of a whole day. Those of its row are in `row_texts`. `original`
+# is the second key of a capture or refund that has a reference of its own.
 TABLES = """
 CREATE TABLE bank (n INTEGER PRIMARY KEY, statement, source, day, amount, reference, texts, fee,
     row_texts);
-CREATE TABLE book (n INTEGER PRIMARY KEY, source, day, amount, reference, key);
+CREATE TABLE book (n INTEGER PRIMARY KEY, source, day, amount, reference, key, original);
 CREATE TABLE pairs (bank INTEGER PRIMARY KEY, book INTEGER UNIQUE, verdict);
-CREATE VIEW open_bank AS SELECT * FROM bank WHERE n NOT IN (SELECT bank FROM pairs);
+CREATE TABLE aside (n INTEGER PRIMARY KEY);
+CREATE VIEW open_bank AS SELECT * FROM bank
+    WHERE n NOT IN (SELECT bank FROM pairs) AND n NOT IN aside;
 CREATE VIEW open_book AS SELECT * FROM book WHERE n NOT IN (SELECT book FROM pairs);
 CREATE TABLE names (amount, folded, key, open, PRIMARY KEY (amount, folded, key)) WITHOUT ROWID;
 CREATE TABLE chosen (n INTEGER PRIMARY KEY, day, amount, key);
@@ -38,9 +43,13 @@ NAMES_OF_ANY_AMOUNT = """
 INSERT INTO names SELECT '', fold(key), key, count(*) FROM open_book WHERE key != '' GROUP BY 2, 3
 """
 NAMES_MATCHED_SINCE = """
-INSERT INTO names SELECT DISTINCT b.amount, fold(key), key, 0
+INSERT OR IGNORE INTO names SELECT b.amount, fold({0}), {0}, 0
 FROM pairs JOIN book b ON b.n = pairs.book JOIN bank a ON a.n = pairs.bank
-WHERE verdict = 'matched' AND a.day >= ?
+WHERE verdict = 'matched' AND a.day >= ? AND {0} != ''
+"""
+NAMES_WITH_ORIGINALS = """
+DELETE FROM names;
+INSERT INTO names SELECT DISTINCT '', fold(key), key, 0 FROM book WHERE original != '';
 """
 UNMATCHED_BEFORE = """
 bank WHERE day < {} AND n NOT IN (SELECT bank FROM pairs WHERE verdict = 'matched')
@@ -63,6 +72,7 @@ GROUP BY {0}, rank HAVING count(*) = 2
 """
 # The captures and refunds of one payment share its reference.
 SHARED = """
+DROP TABLE IF EXISTS shared;
 CREATE TABLE shared AS SELECT key FROM book WHERE key != '' GROUP BY key HAVING count(*) > 1
 """
 # Pairs open lines that are each other's only candidate by amount and day.
@@ -102,6 +112,7 @@ class Matcher:
     def __init__(self) -> None:
         self.sql = sqlite3.connect("")
         self.sql.create_function("fold", 1, fold, deterministic=True)
+        self.sql.create_function("key_of", 1, key_of, deterministic=True)
         self.sql.executescript(TABLES)
 
     def add_line(self, statement: int, line: Line) -> None:
@@ -114,10 +125,12 @@ class Matcher:
                 statement, line.number, line.day.toordinal(), str(line.amount),
                 *(("", "", True, keys) if line.fee else (shown, keys, False, ""))))
 
-    def add_payment(self, id_: str, day: date, amount: int, reference: str) -> None:
+    def add_payment(self, id_: str, day: date, amount: int, reference: str,
+                    original: str = "") -> None:
         if amount:
-            self.sql.execute("INSERT INTO book VALUES (NULL, ?, ?, ?, ?, ?)",
-                             (id_, day.toordinal(), str(amount), reference, key_of(reference)))
+            self.sql.execute("INSERT INTO book VALUES (NULL, ?, ?, ?, ?, ?, ?)", (
+                id_, day.toordinal(), str(amount), reference or original,
+                key_of(reference or original), key_of(original) if reference else ""))
 
     def equal(self, amount: str, texts: list[str]) -> list[str]:
         """The texts that are the reference of an unmatched payment."""
@@ -188,9 +201,24 @@ class Matcher:
                     {"lag": 0})
 
     def pair(self, days: int) -> None:
-        self.sql.execute(SHARED)
+        self.sql.executescript(SHARED)
         for choose in (self.only_equal, self.first_equal, self.only_inside):
             self.round(choose, "matched", days)
+
+    @contextlib.contextmanager
+    def by_originals(self) -> Iterator[None]:
+        """Gives the open captures and refunds the keys of their originals. A line that names one
+        of them by its own reference is set aside, because it must not match another one."""
+        sql = self.sql
+        sql.executescript(NAMES_WITH_ORIGINALS)
+        sql.executemany("INSERT INTO aside VALUES (?)", [
+            [n] for n, texts in sql.execute("SELECT n, texts FROM open_bank")
+            if any(key for text in texts.split("\n") for key in self.inside("", text))])
+        sql.execute("UPDATE book SET key = original "
+                    "WHERE original != '' AND n NOT IN (SELECT book FROM pairs)")
+        yield
+        sql.executescript("UPDATE book SET key = key_of(reference) WHERE original != '';"
+                          "DELETE FROM aside")
 
     def pair_differing(self, days: int) -> None:
         for choose in (self.first_equal, self.only_inside):
@@ -205,7 +233,8 @@ class Matcher:
         sql, lines = self.sql, UNMATCHED_BEFORE.format(first.toordinal())
         if self.exists(lines):
             sql.execute("DELETE FROM names")
-            sql.execute(NAMES_MATCHED_SINCE, [first.toordinal()])
+            for column in ("key", "original"):
+                sql.execute(NAMES_MATCHED_SINCE.format(column), [first.toordinal()])
             sql.executemany("INSERT INTO rivals VALUES (?)", (
                 [n] for n, amount, texts in sql.execute(f"SELECT n, amount, texts FROM {lines}")
                 if any(key for text in texts.split("\n") for key in self.inside(amount, text))))

@@ -164,8 +164,8 @@ class Reconciliation:
                 amount = line["debits"] - line["credits"]
                 self.ledger_opening += amount * (day < self.first)
                 self.ledger_closing += amount * (day <= self.last)
-                self.matcher.add_payment(line["payment"], day, amount,
-                                         line.get("reference", line.get("original_reference", "")))
+                self.matcher.add_payment(line["payment"], day, amount, line.get("reference", ""),
+                                         line.get("original_reference", ""))
 
     def opening_difference(self) -> int:
         """What the bank had more than the ledger before the period, apart from items in transit."""
@@ -180,7 +180,14 @@ class Reconciliation:
         matcher.pair(days)
         groups.match_named(matcher)
         fees.match(matcher, days)
+        if has_originals := matcher.exists("open_book WHERE original != ''"):
+            with matcher.by_originals():
+                matcher.pair(days)
+                groups.match_named(matcher)
         matcher.pair_differing(days)
+        if has_originals:
+            with matcher.by_originals():
+                matcher.pair_differing(days)
         whole_days = groups.WholeDays(matcher, bounds, self.bank_closing is not None,
                                       self.options.allow_in_transit)
         if count := whole_days.match(lambda text: self.look_up(client, text) is not None):
