@@ -2,6 +2,7 @@
 #include "ledger/model/commands.h"
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "ledger/model/level.h"
 #include "ledger/model/rule.h"
 #include "ledger/rules/rights.h"
@@ -298,4 +299,39 @@ const char *field_name(enum field field)
     }
     assert(field == FIELD_NONE);
     return "";
+}
+
+static uint32_t may_level(uint16_t may)
+{
+    return (may & MAY_RATE) != 0                       ? LEVEL_ADVICE
+           : (may & (MAY_FORCE_PAY | MAY_EXPIRE)) != 0 ? LEVEL_CARDS
+           : (may & MAY_PERIOD) != 0                   ? LEVEL_BOOKS
+                                                       : LEVEL_WALLET;
+}
+
+/* Some fields have gained values in later levels. */
+static uint32_t field_level(const struct field_spec *field, const struct command *command)
+{
+    if (field->number == FIELD_MAY && field_given(field, &command->payment)) {
+        return may_level(*(const uint16_t *)field_value(field, &command->payment));
+    }
+    return field->number == FIELD_PER && command->rule_create.per >= PERIOD_WEEK ? LEVEL_PAYEES
+                                                                                 : field->level;
+}
+
+uint32_t command_level(const struct command *command)
+{
+    const struct command_row *row = command_row(command->kind);
+    if (command->kind == COMMAND_PAYMENT && payment_forces_debit(&command->payment)) {
+        return payment_reserves(&command->payment) && !MUTANT("hold-forced-below-level")
+                   ? LEVEL_ADVICE
+                   : LEVEL_CARDS;
+    }
+    uint32_t level = command_has_odd_reference(command) ? LEVEL_REFERENCE_FORMS : row->level;
+    for (uint32_t i = 0; i < row->fields_count; i++) {
+        const struct field_spec *field = &row->fields[i];
+        const uint32_t needed = field_level(field, command);
+        level = needed > level && field_given(field, &command->payment) ? needed : level;
+    }
+    return level;
 }

@@ -171,6 +171,17 @@ int64_t time_next_day_ns(int64_t time_ns)
     return (time_ns / NS_PER_DAY + 1) * NS_PER_DAY;
 }
 
+int64_t time_next_week_ns(int64_t time_ns)
+{
+    const int64_t since_monday = (time_ns / NS_PER_DAY + 3) % 7; /* 1970 began on a Thursday */
+    return time_next_day_ns(time_ns) + (6 - since_monday) * NS_PER_DAY;
+}
+
+int64_t time_next_year_ns(int64_t time_ns)
+{
+    return days_before_year(date_of(time_ns).year + 1) * NS_PER_DAY;
+}
+
 int64_t time_next_month_ns(int64_t time_ns)
 {
     const struct date date = date_of(time_ns);

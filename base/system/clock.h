@@ -42,9 +42,14 @@ void time_format(int64_t time_ns, char text[TIME_TEXT_BYTES]);
  */
 bool time_parse(struct text text, int64_t *time_ns);
 
-/* When the next day or month begins, in UTC; of 0 to TIME_NS_MAX. At most TIME_NS_MAX + 1. */
+/*
+ * When the next day, week, month or year begins, in UTC; of 0 to TIME_NS_MAX. A week begins on
+ * Monday. The result can be up to a week after TIME_NS_MAX.
+ */
 int64_t time_next_day_ns(int64_t time_ns);
+int64_t time_next_week_ns(int64_t time_ns);
 int64_t time_next_month_ns(int64_t time_ns);
+int64_t time_next_year_ns(int64_t time_ns);
 
 enum { UNIX_HINT_BYTES = 128 };
 

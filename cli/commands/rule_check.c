@@ -176,36 +176,6 @@ enum client_exit rule_users_check(struct console *console, const char *ids)
 
 /* ---- its accounts --------------------------------------------------------------------------- */
 
-void tier_note(struct console *console)
-{
-    const char *tier = args_value(&console->args, "--tier", 0);
-    enum call_end sent = CALL_REFUSED;
-    struct reply reply;
-    if (tier == NULL || tier[0] == '\0') {
-        return;
-    }
-    struct json_writer writer = console_params(console);
-    json_field_signed(&writer, "limit", IN_FORCE_MAX);
-    json_object_close(&writer);
-    if (console_send(console, "rule.list", &sent, &reply) != CLIENT_DONE || sent != CALL_DONE) {
-        return;
-    }
-    bool uses_tiers = false;
-    for (const struct value *rule = value_first(member(reply.result, "rules")); rule != NULL;
-         rule = value_next(rule)) {
-        if (text_equal(member_text(rule, "tier"), text_of(tier))) {
-            return;
-        }
-        uses_tiers = uses_tiers || member(rule, "tier") != NULL;
-    }
-    if (uses_tiers) {
-        (void)fprintf(console->errors,
-                      "note: no rule has the tier %s, so only rules without --tier limit this "
-                      "account\n",
-                      tier);
-    }
-}
-
 void rule_accounts_note(struct console *console, struct text currency)
 {
     static const char *const options[] = {"--debit", "--credit"};

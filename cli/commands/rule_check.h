@@ -17,9 +17,6 @@ enum client_exit rule_users_check(struct console *console, const char *ids);
 /* Afterwards: notes a pattern that takes no account in this currency (empty: in any). */
 void rule_accounts_note(struct console *console, struct text currency);
 
-/* After an account got --tier: notes if rules use tiers but none has this one, as after a typo. */
-void tier_note(struct console *console);
-
 /*
  * Notes each --account and --user that matches nothing, so that a typing mistake does not
  * look like an empty result. That is no error: an account can be opened later.

@@ -5,7 +5,6 @@
  */
 #include "base/check.h"
 #include "base/text/amount.h"
-#include "cli/commands/rule_check.h"
 #include "cli/commands/verbs.h"
 #include "cli/console/books.h"
 #include "cli/console/iso4217.h"
@@ -369,7 +368,6 @@ enum client_exit command_run(struct console *console)
     switch (row->shown) {
     case SHOWN_ACCOUNT:
         account_print(console, reply.result);
-        tier_note(console);
         break;
     case SHOWN_LEVEL:
         (void)fprintf(console->out, "the ledger is at level %lld\n",

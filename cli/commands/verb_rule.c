@@ -59,6 +59,15 @@ static void within_format(int64_t seconds, char text[SPAN_TEXT_BYTES])
     (void)snprintf(text, SPAN_TEXT_BYTES, "%d %s%s", count, units[i].name, count == 1 ? "" : "s");
 }
 
+static void words_add(char *text, size_t size, const struct value *list)
+{
+    for (const struct value *one = value_first(list); one != NULL; one = value_next(one)) {
+        const size_t used = strlen(text);
+        (void)snprintf(text + used, size - used, " %.*s", (int)value_text(one).size,
+                       value_text(one).data);
+    }
+}
+
 static void approvers_cell(struct table *table, const struct value *rule)
 {
     char text[APPROVERS_MAX * (ACCOUNT_ID_BYTES_MAX + 1) + 2 * SPAN_TEXT_BYTES] = "refused";
@@ -68,22 +77,19 @@ static void approvers_cell(struct table *table, const struct value *rule)
         within_format(member_integer(rule, "within_seconds"), span);
         (void)snprintf(text, sizeof(text), "waits %s for %d of", span,
                        (int)member_integer(rule, "need"));
-        for (const struct value *one = value_first(list); one != NULL; one = value_next(one)) {
-            const size_t used = strlen(text);
-            (void)snprintf(text + used, sizeof(text) - used, " %.*s", (int)value_text(one).size,
-                           value_text(one).data);
-        }
+        words_add(text, sizeof(text), list);
     }
     table_string(table, text);
 }
 
 static void options_cell(struct table *table, const struct value *rule)
 {
-    char text[TIER_BYTES_MAX +
-              sizeof(", tier , restores, restores unapproved, exempts forced refunds"
-                     ", counts forced, counts all tiers")];
+    char text[TIER_BYTES_MAX + EXCEPTIONS_MAX * (ACCOUNT_ID_BYTES_MAX + 1) +
+              sizeof(", each credit, tier , restores, restores unapproved, exempts forced refunds"
+                     ", counts forced, counts all tiers, except")];
     const struct text tier = member_text(rule, "tier");
-    (void)snprintf(text, sizeof(text), "%s%.*s%s%s%s%s%s",
+    (void)snprintf(text, sizeof(text), "%s%s%.*s%s%s%s%s%s%s",
+                   text_equal(member_text(rule, "each"), TEXT("credit")) ? ", each credit" : "",
                    tier.size > 0                  ? ", tier "
                    : member(rule, "tier") != NULL ? ", no tier"
                                                   : "",
@@ -92,7 +98,9 @@ static void options_cell(struct table *table, const struct value *rule)
                    member_boolean(rule, "restores_unapproved") ? ", restores unapproved" : "",
                    member_boolean(rule, "exempt_forced") ? ", exempts forced refunds" : "",
                    member_boolean(rule, "counts_forced") ? ", counts forced" : "",
-                   member_boolean(rule, "counts_all_tiers") ? ", counts all tiers" : "");
+                   member_boolean(rule, "counts_all_tiers") ? ", counts all tiers" : "",
+                   member(rule, "except") != NULL ? ", except" : "");
+    words_add(text, sizeof(text), member(rule, "except"));
     table_string(table, text[0] != '\0' ? text + strlen(", ") : "");
 }
 
@@ -225,8 +233,10 @@ static enum client_exit limit_read(struct console *console, bool is_mandate, str
     struct text number;
     uint8_t scale = 0;
     *limit = (struct limit){.currency = TEXT("")};
-    if (!args_has(&console->args, "--debit")) {
-        return console_usage(console, "--debit is required: the accounts to pay from");
+    if (!args_has(&console->args, "--debit") && !args_has(&console->args, "--each")) {
+        return console_usage(console, "--debit is required: the accounts to pay from%s",
+                             is_mandate ? ""
+                                        : ". To limit what accounts receive, add --each credit");
     }
     if (max == NULL) {
         return console_usage(console, "--max is required: the limit, such as \"500.00 EUR\"%s",
@@ -236,8 +246,11 @@ static enum client_exit limit_read(struct console *console, bool is_mandate, str
         return has_per ? console_usage(console, "--per needs an amount in --max") : CLIENT_DONE;
     }
     if (!has_per) {
-        return console_usage(console, "--per is required: day, month or total to limit the sum of "
-                                      "payments, or payment to limit each one alone");
+        return console_usage(
+            console,
+            "--per is required: day, week, month, year or total to limit the sum of "
+            "payments, or payment to limit each one alone%s",
+            args_has(&console->args, "--each") ? ", or balance" : "");
     }
     if (!money_split(text_of(max), &number, &limit->currency)) {
         return console_usage(console, "--max '%.80s': must be like \"50.00 EUR\"", max);
@@ -257,7 +270,7 @@ static enum client_exit limit_read(struct console *console, bool is_mandate, str
 static struct json_writer params_begin(struct console *console, const char *id,
                                        const struct limit *limit)
 {
-    static const char *const options[] = {"--debit", "--credit", "--per", "--tier"};
+    static const char *const options[] = {"--debit", "--credit", "--per", "--tier", "--each"};
     struct json_writer writer = console_params(console);
     json_field_string(&writer, "id", id);
     for (size_t i = 0; i < ARRAY_COUNT(options); i++) {
@@ -330,6 +343,9 @@ enum client_exit rule_create_run(struct console *console)
     struct json_writer writer = params_begin(console, console->args.words[0], &limit);
     if (approvers != NULL) {
         patterns_write(&writer, "approvers", approvers);
+    }
+    if (args_has(&console->args, "--except")) {
+        patterns_write(&writer, "except", args_value(&console->args, "--except", 0));
     }
     if (need != 0) {
         json_field_unsigned(&writer, "need", need);

@@ -33,7 +33,7 @@ static void params_write(struct json_writer *writer, enum method_kind kind,
     const struct command empty = {.kind = (enum command_kind)kind};
     for (uint32_t i = 0; i < method->params_count; i++) {
         const struct field_spec *spec = &method->params[i];
-        if (required != (spec->required || field_needed(&empty, spec) != NULL)) {
+        if (required != (field_is_mandatory(spec) || field_needed(&empty, spec) != NULL)) {
             continue;
         }
         json_object_open(writer);

@@ -125,7 +125,10 @@ static bool patterns_take(const struct value *given, struct patterns *patterns)
 
 static void patterns_fill(struct fields *fields, uint32_t index, void *value)
 {
-    if (!patterns_take(fields->values[index], value)) {
+    const struct value *given = fields->values[index];
+    const bool excepts_none = fields->specs[index].number == FIELD_EXCEPT &&
+                              value_kind(given) == VALUE_ARRAY && value_count(given) == 0;
+    if (!excepts_none && !patterns_take(given, value)) {
         fields_fail(fields, index, CODE_FIELD_INVALID,
                     "must be 1 to 8 account ids or patterns: [\"shop\",\"customer:*\"]");
     }

@@ -102,7 +102,7 @@ struct fields fields_read(const struct value *object, const struct field_spec *s
             fail_unknown(&fields, name);
             return fields;
         }
-        if (specs[index].required || value_kind(member) != VALUE_NULL) {
+        if (field_is_mandatory(&specs[index]) || value_kind(member) != VALUE_NULL) {
             fields.values[index] = member;
         } else if (specs[index].not_null) {
             fields_fail(&fields, index, CODE_FIELD_INVALID,
@@ -112,7 +112,7 @@ struct fields fields_read(const struct value *object, const struct field_spec *s
         }
     }
     for (uint32_t i = 0; i < count; i++) {
-        if (specs[i].required && fields.values[i] == NULL) {
+        if (field_is_mandatory(&specs[i]) && fields.values[i] == NULL) {
             fields_fail(&fields, i, CODE_MISSING_FIELD, NULL);
         }
     }

@@ -24,6 +24,12 @@ struct parent {
 
 enum { FIELDS_MAX = 24 };
 
+/* Must every request have it? */
+static inline bool field_is_mandatory(const struct field_spec *field)
+{
+    return field->required && !field->implied;
+}
+
 struct fields {
     enum code code; /* CODE_OK, or the first failure (then *failure is set) */
     const struct field_spec *specs;

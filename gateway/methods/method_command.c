@@ -66,11 +66,23 @@ static const struct {
 
 /* ---- params --------------------------------------------------------------------------------- */
 
-static void omissions_check(struct fields *fields, const struct command *command)
+static void debit_imply(struct fields *fields, uint32_t index, struct rule_create *rule)
+{
+    rule->debit = TEXT("*");
+    if (!rule->each_credit) {
+        fields_fail(fields, index, CODE_MISSING_FIELD,
+                    "a rule needs the accounts whose debits it limits; to limit what accounts "
+                    "receive, set each to credit");
+    }
+}
+
+static void omissions_check(struct fields *fields, struct command *command)
 {
     for (uint32_t i = 0; i < fields->count && fields->code == CODE_OK; i++) {
         const char *needed = field_needed(command, &fields->specs[i]);
-        if (needed != NULL && !fields_has(fields, i)) {
+        if (fields->specs[i].implied && !fields_has(fields, i)) {
+            debit_imply(fields, i, &command->rule_create);
+        } else if (needed != NULL && !fields_has(fields, i)) {
             fields_fail(fields, i, CODE_MISSING_FIELD, needed);
         } else if (needed == NULL && fields->specs[i].number == FIELD_PER &&
                    fields_has(fields, i)) {

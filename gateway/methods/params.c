@@ -70,7 +70,8 @@ const char *field_needed(const struct command *command, const struct field_spec 
         return "a role is required: read, pay, operate or admin";
     }
     if (field->number == FIELD_PER && (is_rule || command->rule_create.has_max)) {
-        return "a limit needs its period: day, month or total for the sum of payments, or payment "
+        return "a limit needs its period: day, week, month, year or total for the sum of payments, "
+               "or payment "
                "for each one alone";
     }
     if (field->number == FIELD_NEED && command->rule_create.approvers.count > 1) {

@@ -218,7 +218,8 @@ static void counters_json(struct json_writer *writer, const struct cluster_node 
 /* The members of an error's data that describe the mandate or rule that refused the payment. */
 static void limit_json(struct json_writer *writer, const struct outcome *outcome)
 {
-    json_field_text(writer, outcome->limit.is_mandate ? "mandate" : "rule", outcome->subject);
+    json_field_text(writer, outcome->limit.kind == LIMIT_MANDATE ? "mandate" : "rule",
+                    outcome->subject);
     if (outcome->code == CODE_LIMIT_EXCEEDED && outcome->needed != 0) {
         json_field_text(writer, "currency", outcome->currency);
         json_field_i128(writer, "available", outcome->available);

@@ -33,9 +33,11 @@ enum {
     ACCOUNT_IS_MAIN = 8
 };
 
-/* An account id, a currency code, or a reference. */
-enum { SUBJECT_BYTES_MAX = REFERENCE_BYTES_MAX };
-static_assert((int)SUBJECT_BYTES_MAX >= (int)ACCOUNT_ID_BYTES_MAX, "an account id is a subject");
+/* An account id, a currency code, a reference, or a list of tiers. */
+enum { SUBJECT_BYTES_MAX = TIER_LIST_BYTES_MAX };
+static_assert((int)SUBJECT_BYTES_MAX >= (int)ACCOUNT_ID_BYTES_MAX &&
+                  (int)SUBJECT_BYTES_MAX >= (int)REFERENCE_BYTES_MAX,
+              "each is a subject");
 
 static bool has_detail(const struct outcome *outcome)
 {
@@ -126,7 +128,7 @@ void outcome_write(struct buffer *out, const struct outcome *outcome)
         write_uuid(out, &outcome->id);
     }
     if (code_names_rule(outcome->code)) {
-        write_u8(out, outcome->limit.is_mandate ? 1 : 0);
+        write_u8(out, outcome->limit.kind);
         write_u8(out, outcome->limit.per);
         write_u8(out, outcome->limit.scale);
     }
@@ -233,11 +235,11 @@ static bool original_read(struct reader *reader, struct standing *original)
 
 static bool limit_read(struct reader *reader, struct outcome_limit *limit)
 {
-    const uint8_t is_mandate = read_u8(reader);
-    limit->is_mandate = is_mandate == 1;
+    limit->kind = read_u8(reader);
     limit->per = read_u8(reader);
     limit->scale = read_u8(reader);
-    return is_mandate <= 1 && limit->per <= PERIOD_MAX && limit->scale <= CURRENCY_SCALE_MAX;
+    return limit->kind <= LIMIT_CREDIT_RULE && limit->per <= PERIOD_MAX &&
+           limit->scale <= CURRENCY_SCALE_MAX;
 }
 
 /* All fields but the rows, which are set as far as they are used. */

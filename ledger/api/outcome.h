@@ -26,9 +26,12 @@ struct standing {
     enum payment_status status; /* as it stands now; of any refusal PAYMENT_REFUSED */
 };
 
+/* Nodes exchange these numbers. */
+enum limit_kind { LIMIT_DEBIT_RULE = 0, LIMIT_MANDATE = 1, LIMIT_CREDIT_RULE = 2 };
+
 /* Of the mandate or rule that a refusal names. */
 struct outcome_limit {
-    bool is_mandate;
+    uint8_t kind;  /* enum limit_kind */
     uint8_t per;   /* enum period */
     uint8_t scale; /* of its currency */
 };

@@ -12,14 +12,16 @@
 /* "bot:daily has 12.00 EUR left until 2026-12-18T00:00:00Z, 20.00 needed" */
 static void limit_message(const struct outcome *outcome, struct buffer *out)
 {
-    const bool each = outcome->limit.per == PERIOD_PAYMENT;
+    const bool counts = period_has_counter(outcome->limit.per);
     const int64_t resets_ns = period_resets_ns(outcome->limit.per, outcome->time_ns);
     char amount[AMOUNT_TEXT_BYTES];
     write_bytes(out, outcome->subject.data, outcome->subject.size);
     amount_format(outcome->available, outcome->limit.scale, amount);
-    write_format(out, " %s %s %.*s %s", each ? "allows" : "has", amount,
+    write_format(out, " %s %s %.*s %s", counts ? "has" : "allows", amount,
                  (int)outcome->currency.size, outcome->currency.data,
-                 each ? "for each payment" : "left");
+                 counts                                 ? "left"
+                 : outcome->limit.per == PERIOD_PAYMENT ? "for each payment"
+                                                        : "more in this account");
     if (resets_ns != INT64_MAX) {
         char time[TIME_TEXT_BYTES];
         time_format(resets_ns, time);
@@ -28,6 +30,8 @@ static void limit_message(const struct outcome *outcome, struct buffer *out)
     amount_format((i128)outcome->needed, outcome->limit.scale, amount);
     write_format(out, ", %s needed", amount);
 }
+
+#define NO_COUNTER "a limit per payment or balance counts nothing: omit this field"
 
 /* What only the commands of mandates and rules are told. */
 static const struct {
@@ -41,6 +45,17 @@ static const struct {
     {CODE_FIELD_INVALID, FIELD_MAX,
      "a mandate without a limit cannot gain one: create a new mandate, and end this one"},
     {CODE_MISSING_FIELD, FIELD_APPROVERS, "are required with need and within_seconds"},
+    {CODE_MISSING_FIELD, FIELD_CREDIT, "is required with each credit: the accounts to limit"},
+    {CODE_FIELD_INVALID, FIELD_PER, "balance is only for a rule with each credit"},
+    {CODE_FIELD_INVALID, FIELD_CREDIT, "a limit per balance needs a credit-normal account"},
+    {CODE_FIELD_INVALID, FIELD_APPROVERS, "a rule with each credit cannot have approvers"},
+    {CODE_FIELD_INVALID, FIELD_EXEMPT_FORCED,
+     "a rule with each credit ignores all refunds already: omit this field"},
+    {CODE_FIELD_INVALID, FIELD_RESTORES, NO_COUNTER},
+    {CODE_FIELD_INVALID, FIELD_RESTORES_UNAPPROVED, NO_COUNTER},
+    {CODE_FIELD_INVALID, FIELD_COUNTS_ALL_TIERS, NO_COUNTER},
+    {CODE_FIELD_INVALID, FIELD_EXCEPT,
+     "it covers all accounts of the other side, so the rule would limit nothing"},
     {CODE_FIELD_INVALID, FIELD_NEED, "must be 1 to the number of approvers"},
     {CODE_FIELD_INVALID, FIELD_WITHIN_SECONDS, "must be 1 to 34560000 (400 days)"},
     {CODE_TOO_MANY, FIELD_HOLDER,
@@ -386,8 +401,9 @@ static void leg_message(const struct outcome *outcome, struct buffer *out)
     write_format(out, "legs[%u] of the original needs permission for %.*s: ", outcome->leg, size,
                  account);
     if (outcome->field == FIELD_REFUND) {
-        write_format(out, "a refund requires the role pay and that account, or an active mandate "
-                          "for the reversed leg; force requires owning the debited account");
+        write_format(
+            out, "a refund requires the role pay and that account, or an active mandate "
+                 "from the leg's payee to its payer; force requires owning the debited account");
     } else if (!extras_message(outcome, out)) {
         (void)user_message(outcome, out);
     }
@@ -395,6 +411,11 @@ static void leg_message(const struct outcome *outcome, struct buffer *out)
 
 void outcome_message(const struct outcome *outcome, struct buffer *out)
 {
+    if (outcome->field == FIELD_TIER && outcome->leg == ACCOUNT_PART_TIER) {
+        write_format(out, "no rule for this account has this tier: create one first, or use %.*s",
+                     (int)outcome->subject.size, outcome->subject.data);
+        return;
+    }
     if (credit_message(outcome, out)) {
         return;
     }

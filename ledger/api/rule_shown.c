@@ -42,7 +42,8 @@ enum status rule_shown_read(struct reader *reader, struct rule_shown *shown)
     shown->of_account = (flags & SHOWN_OF_ACCOUNT) != 0;
     shown->available = read_varint128(reader);
     shown->resets_ns = read_time(reader);
-    return reader->failed || flags > SHOWN_FLAGS_ALL || shown->available > shown->rule.max
+    return reader->failed || flags > SHOWN_FLAGS_ALL ||
+                   (shown->available > shown->rule.max && shown->rule.per != PERIOD_BALANCE)
                ? STATUS_INVALID
                : STATUS_OK;
 }

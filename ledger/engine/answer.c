@@ -10,6 +10,7 @@
 #include "ledger/read/read.h"
 #include "ledger/read/read_wait.h"
 #include "ledger/rules/period.h"
+#include "ledger/rules/tiers/tier.h"
 
 void outcome_begin(struct outcome *outcome, const struct item *item)
 {
@@ -349,11 +350,15 @@ enum status answer_looked_up(struct ledger *ledger, const struct item *item)
     }
     struct outcome outcome;
     struct account account;
+    char tiers[TIER_LIST_BYTES_MAX];
     outcome_begin(&outcome, item);
     outcome.code = item->code;
     outcome.field = item->field;
     outcome.leg = item->leg;
     outcome.subject = item->subject;
+    if (item->tier_rules != 0) {
+        outcome.subject = tier_list(ledger->shown, item->tier_rules, tiers);
+    }
     if (item->code == CODE_NOT_ALLOWED && item->account != 0 &&
         state_account(ledger->shown, item->account, &account)) {
         outcome.subject = (struct text){.data = account.id, .size = account.id_size};

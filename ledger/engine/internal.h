@@ -42,6 +42,7 @@ struct item {
     uint64_t replay;
     /* FIXED as not_allowed: the original's account that `leg` lacks permission for; 0: none. */
     uint64_t account;
+    uint64_t tier_rules; /* FIXED: as in struct decision */
 };
 
 /* A verified entry in flight, and whom it answers. */

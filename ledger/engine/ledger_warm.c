@@ -51,8 +51,8 @@ static bool upcoming_add(struct store_txn *txn, struct upcoming *upcoming, struc
 /* Debits have the even places. */
 static void payer_warm(const struct ledger *ledger, uint32_t place, uint64_t account)
 {
-    if (place % 2 == 0 && ledger->store_view.view.count[TABLE_RULES] != 0) {
-        store_warm_payer(ledger->txn, account);
+    if (ledger->store_view.view.count[TABLE_RULES] != 0) {
+        store_warm_payer(ledger->txn, account, place % 2 == 1);
     }
 }
 

@@ -70,6 +70,7 @@ static enum place append(struct ledger *ledger, struct pending *pending,
     if (!code_stored(decision.code)) {
         buffer_truncate(bytes, offset);
         item_refuse(item, command, decision.code, decision.field, decision.leg);
+        item->tier_rules = decision.tier_rules;
         return PLACE_DONE;
     }
     entry_item_set_expected(bytes, offset, decision.code);

@@ -95,7 +95,8 @@ static enum status request_simulate(struct simulator *simulator, const struct le
     struct ledger *scratch = &simulator->ledger;
     const int64_t next_ns = ledger->position.time_ns + 1;
     const struct execution execution = {.term = ledger->position.term,
-                                        .time_ns = now_ns > next_ns ? now_ns : next_ns};
+                                        .time_ns = now_ns > next_ns ? now_ns : next_ns,
+                                        .simulated = true};
     state_reset(simulator, ledger);
     buffer_clear(&simulator->pending->entry.bytes); /* it needs no header */
     const enum place place = place_request(scratch, simulator->pending, &execution, request);

@@ -6,11 +6,9 @@
 #include "ledger/model/command.h"
 
 #include "base/check.h"
-#include "base/mutant.h"
 #include "ledger/model/codec.h"
 #include "ledger/model/commands.h"
 #include "ledger/model/extras.h"
-#include "ledger/model/level.h"
 #include "ledger/model/reference.h"
 
 enum { REQUEST_VERSION = 3 };
@@ -521,34 +519,6 @@ bool command_has_odd_reference(const struct command *command)
 {
     return command->kind == COMMAND_PAYMENT && command->payment.has_reference &&
            !reference_is_plain(command->payment.reference);
-}
-
-static uint32_t may_level(uint16_t may)
-{
-    return (may & MAY_RATE) != 0                       ? LEVEL_ADVICE
-           : (may & (MAY_FORCE_PAY | MAY_EXPIRE)) != 0 ? LEVEL_CARDS
-           : (may & MAY_PERIOD) != 0                   ? LEVEL_BOOKS
-                                                       : LEVEL_WALLET;
-}
-
-uint32_t command_level(const struct command *command)
-{
-    const struct command_row *row = command_row(command->kind);
-    if (command->kind == COMMAND_PAYMENT && payment_forces_debit(&command->payment)) {
-        return payment_reserves(&command->payment) && !MUTANT("hold-forced-below-level")
-                   ? LEVEL_ADVICE
-                   : LEVEL_CARDS;
-    }
-    uint32_t level = command_has_odd_reference(command) ? LEVEL_REFERENCE_FORMS : row->level;
-    for (uint32_t i = 0; i < row->fields_count; i++) {
-        const struct field_spec *field = &row->fields[i];
-        const uint32_t needed =
-            field->number == FIELD_MAY && field_given(field, &command->payment)
-                ? may_level(*(const uint16_t *)field_value(field, &command->payment))
-                : field->level;
-        level = needed > level && field_given(field, &command->payment) ? needed : level;
-    }
-    return level;
 }
 
 /* Walks through the commands of a request, up to damage. With `counts_plain`, each plain payment

@@ -77,6 +77,8 @@ struct account_open {
 
 /* In the place of a leg: changed_meanwhile is about the metadata. */
 enum { ACCOUNT_PART_METADATA = 1 };
+/* Likewise: field_invalid is about a tier that no rule names. The subject lists the known ones. */
+enum { ACCOUNT_PART_TIER = 2 };
 
 /* What is not given stays as it is. */
 struct account_update {
@@ -166,6 +168,8 @@ struct rule_create {
     struct text tier;
     bool counts_forced;
     bool counts_all_tiers;
+    bool each_credit;
+    struct patterns except;
 };
 
 /* Of a mandate or a rule. An omitted field stays as it is. */

@@ -41,6 +41,7 @@ struct plan {
         *payer;      /* NULL: he may pay from all (ledger/rules/rights.h); for decide only */
     bool atomic;     /* an item of an atomic batch can not wait for approval */
     bool replicated; /* as in struct execution */
+    bool simulated;  /* likewise */
     bool posted;     /* they are, and the decision's sides are made */
     uint8_t states;  /* of all accounts, or-ed; 0: all are open */
     uint64_t mains;  /* their `main`, or-ed; 0: none of them expires */

@@ -79,6 +79,8 @@ struct field_spec {
     /* A request must not have null here. An omission moves more money, gives more rights or skips a
      * change, and null is usually a value that went missing. */
     bool not_null;
+    /* It is required in the command, but the gateway may fill it in for a request that omits it. */
+    bool implied;
 
     /* Of TYPE_CHOICE and TYPE_CHOICES: its words, with NULL behind the last. New ones come at the
      * end. */

@@ -29,7 +29,8 @@ enum {
     LEVEL_CARDS = 5,           /* ledger/rules/cards/ and ledger/rules/credit/ */
     LEVEL_ABORTED_CHECKED = 5, /* a used id after a batch's refused item makes the batch void */
     LEVEL_ADVICE = 6,          /* force on holds and raises, date_expiries, `rate` in may */
-    LEVEL_NEWEST = 6 + NEXT_LEVELS
+    LEVEL_PAYEES = 7, /* each, except, per week, year and balance, and the check of tiers */
+    LEVEL_NEWEST = 7 + NEXT_LEVELS
 };
 
 #endif

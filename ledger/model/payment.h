@@ -75,6 +75,8 @@ enum field {
     FIELD_EXPIRES_AT = 65,
     FIELD_EXPIRES_TO = 66,
     FIELD_DATE_EXPIRIES = 67,
+    FIELD_EACH = 68,
+    FIELD_EXCEPT = 69,
     FIELD_COUNT
 };
 

@@ -5,18 +5,24 @@
 #include "base/mutant.h"
 #include "base/system/clock.h"
 
-const char *const period_names[PERIOD_MAX + 2] = {[PERIOD_PAYMENT] = "payment",
-                                                  [PERIOD_DAY] = "day",
-                                                  [PERIOD_MONTH] = "month",
-                                                  [PERIOD_TOTAL] = "total"};
+const char *const period_names[PERIOD_MAX + 2] = {
+    [PERIOD_PAYMENT] = "payment", [PERIOD_DAY] = "day",   [PERIOD_MONTH] = "month",
+    [PERIOD_TOTAL] = "total",     [PERIOD_WEEK] = "week", [PERIOD_YEAR] = "year",
+    [PERIOD_BALANCE] = "balance"};
+
+const char *const rule_side_names[] = {"debit", "credit", NULL};
 
 int64_t period_resets_ns(enum period per, int64_t time_ns)
 {
-    if ((per != PERIOD_DAY && per != PERIOD_MONTH) || time_ns < 0 || time_ns > TIME_NS_MAX) {
+    static int64_t (*const next[PERIOD_MAX + 1])(int64_t time_ns) = {
+        [PERIOD_DAY] = time_next_day_ns,
+        [PERIOD_WEEK] = time_next_week_ns,
+        [PERIOD_MONTH] = time_next_month_ns,
+        [PERIOD_YEAR] = time_next_year_ns};
+    if (next[per] == NULL || time_ns < 0 || time_ns > TIME_NS_MAX) {
         return INT64_MAX;
     }
-    const int64_t next_ns =
-        per == PERIOD_DAY ? time_next_day_ns(time_ns) : time_next_month_ns(time_ns);
+    const int64_t next_ns = next[per](time_ns);
     return next_ns <= TIME_NS_MAX ? next_ns : INT64_MAX;
 }
 
@@ -32,10 +38,16 @@ static bool tier_fits(const struct rule *rule, const struct account *account)
     return !rule->has_tier || text_equal(name_text(&rule->tier), account_tier(account));
 }
 
-bool rule_counts(const struct rule *rule, const struct account *account)
+bool rule_covers(const struct rule *rule, const struct account *account)
 {
     return account->currency == rule->currency &&
-           pattern_takes(name_text(&rule->debit), (struct text){account->id, account->id_size}) &&
+           pattern_takes(rule_limited(rule), (struct text){account->id, account->id_size}) &&
+           !(rule->per == PERIOD_BALANCE && account->debit_normal);
+}
+
+bool rule_counts(const struct rule *rule, const struct account *account)
+{
+    return rule_covers(rule, account) &&
            (tier_fits(rule, account) ||
             (rule->counts_all_tiers && !MUTANT("other-tiers-not-counted")));
 }
@@ -43,6 +55,22 @@ bool rule_counts(const struct rule *rule, const struct account *account)
 bool rule_applies(const struct rule *rule, const struct account *account)
 {
     return rule_counts(rule, account) && tier_fits(rule, account);
+}
+
+bool rule_takes_other(const struct rule *rule, struct text id)
+{
+    bool takes = pattern_takes(name_text(rule->each_credit ? &rule->debit : &rule->credit), id);
+    for (uint32_t i = 0; takes && i < rule->except_count && !MUTANT("except-ignored"); i++) {
+        takes = !pattern_takes(name_text(&rule->except[i]), id);
+    }
+    return takes;
+}
+
+u128 rule_room(const struct rule *rule, const struct account *account, i128 change)
+{
+    const u128 incoming = MUTANT("balance-ignores-holds") ? 0 : account->credits_held;
+    const i128 sum = account_posted(account) + change + (i128)incoming;
+    return sum < (i128)rule->max ? (u128)((i128)rule->max - sum) : 0;
 }
 
 bool payee_fits(struct text pattern, struct text id, bool debit_normal)
@@ -53,8 +81,8 @@ bool payee_fits(struct text pattern, struct text id, bool debit_normal)
 
 bool rule_touches(const struct rule *rule, struct text pattern)
 {
-    return pattern_within(pattern, name_text(&rule->debit)) ||
-           pattern_within(name_text(&rule->debit), pattern);
+    return pattern_within(pattern, rule_limited(rule)) ||
+           pattern_within(rule_limited(rule), pattern);
 }
 
 bool rule_concerns(const struct rule *rule, const struct user *user)
@@ -125,6 +153,23 @@ bool state_in_force(struct view *view, uint64_t holder, struct in_force *in_forc
     return false;
 }
 
+static void rules_order(struct rules *rules)
+{
+    uint32_t next = 0;
+    rules->counts_credits = false;
+    for (uint32_t i = 0; i < rules->count; i++) {
+        if (!rules->list[i].each_credit) {
+            rules->order[next++] = (uint8_t)i;
+        }
+    }
+    for (uint32_t i = 0; i < rules->count; i++) {
+        if (rules->list[i].each_credit) {
+            rules->order[next++] = (uint8_t)i;
+            rules->counts_credits |= period_has_counter(rules->list[i].per);
+        }
+    }
+}
+
 const struct rules *state_rules(struct view *view, struct rules *room)
 {
     struct rules *copy = view->functions->rules_copy(view);
@@ -141,6 +186,7 @@ const struct rules *state_rules(struct view *view, struct rules *room)
         count++;
     }
     rules->count = count;
+    rules_order(rules);
     rules->known = view->error == STATUS_OK;
     view->rows_read = rows_read;
     return rules;

@@ -15,9 +15,18 @@ enum period {
     PERIOD_DAY = 1, /* in UTC, by log time */
     PERIOD_MONTH = 2,
     PERIOD_TOTAL = 3,
-    PERIOD_MAX = PERIOD_TOTAL
+    PERIOD_WEEK = 4,
+    PERIOD_YEAR = 5,
+    PERIOD_BALANCE = 6, /* what the account has and expects: only of a rule with each_credit */
+    PERIOD_MAX = PERIOD_BALANCE
 };
-extern const char *const period_names[]; /* NULL behind the last */
+extern const char *const period_names[];    /* NULL behind the last */
+extern const char *const rule_side_names[]; /* by each_credit; likewise */
+
+static inline bool period_has_counter(enum period per)
+{
+    return per != PERIOD_PAYMENT && per != PERIOD_BALANCE;
+}
 
 /* When the window that holds this time ends; INT64_MAX: never, or after the last log time. */
 int64_t period_resets_ns(enum period per, int64_t time_ns);
@@ -64,7 +73,16 @@ struct rule {
     bool counts_all_tiers; /* and refuses only in its own */
     bool has_tier;
     struct own_name tier; /* empty: accounts without one */
+    bool each_credit;     /* it limits the credited accounts, and has no approvers */
+    uint8_t except_count;
+    struct own_name except[EXCEPTIONS_MAX]; /* patterns of the other side */
 };
+
+/* The pattern of the accounts that it limits. */
+static inline struct text rule_limited(const struct rule *rule)
+{
+    return name_text(rule->each_credit ? &rule->credit : &rule->debit);
+}
 
 /* The bit of a user's place among its approvers; 0: he is none of them. */
 static inline uint16_t approver_bit(const struct rule *rule, uint64_t user)
@@ -92,10 +110,16 @@ static inline enum table rule_table(const struct rule *rule)
     return rule->holder != 0 ? TABLE_MANDATES : TABLE_RULES;
 }
 
-/* Does a rule limit the debits of this account, given its id, currency and tier? */
+/* Would a rule limit this account if its tier fitted? */
+bool rule_covers(const struct rule *rule, const struct account *account);
+/* Does it limit the account, with the tier that it has? */
 bool rule_applies(const struct rule *rule, const struct account *account);
-/* Does it count them? With counts_all_tiers, also in the tiers that it does not limit. */
+/* Does it count its legs? With counts_all_tiers, also in the tiers that it does not limit. */
 bool rule_counts(const struct rule *rule, const struct account *account);
+/* Does it take a leg that has this account on the side that it does not limit? */
+bool rule_takes_other(const struct rule *rule, struct text id);
+/* What a balance rule lets an account gain, after its balance has changed by `change`. */
+u128 rule_room(const struct rule *rule, const struct account *account, i128 change);
 /* Does a mandate's `credit` take this payee? "*" takes no debit-normal account, since to credit
  * such an account takes money out of it. */
 bool payee_fits(struct text pattern, struct text id, bool debit_normal);
@@ -117,12 +141,14 @@ struct in_force {
 
 /* The rules in force, oldest first. */
 struct rules {
-    bool known; /* the rest is filled in, and current */
+    bool known;          /* the rest is filled in, and current */
+    bool counts_credits; /* one of them has a counter for each credited account */
     uint32_t count;
+    uint8_t order[IN_FORCE_MAX]; /* places in `list`: the debit rules, and then the credit rules */
     struct rule list[IN_FORCE_MAX];
 };
 
-/* What has passed under a mandate, or from one account under a rule, in the newest window. */
+/* What has passed under a mandate, or for one account under a rule, in the newest window. */
 struct counter {
     uint64_t rule_seq, account;      /* whose it is: account is 0 under a mandate */
     uint64_t first_seq, changed_seq; /* as above */

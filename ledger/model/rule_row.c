@@ -13,11 +13,23 @@ enum {
     ROW_HAS_TIER = 64,
     ROW_RESTORES_UNAPPROVED = 128
 };
-/* A row ends with these flags and the seq of its newest update, unless all of them are 0. */
-enum { MORE_COUNTS_FORCED = 1, MORE_COUNTS_ALL_TIERS = 2, MORE_ALL = 3, MORE_BYTES = 9 };
+/*
+ * A row goes on with these flags and the seq of its newest update, unless all of them are 0. It
+ * ends with the patterns of `except`.
+ */
+enum {
+    MORE_COUNTS_FORCED = 1,
+    MORE_COUNTS_ALL_TIERS = 2,
+    MORE_PERIOD_BIT = 4, /* the third bit of its period */
+    MORE_EACH_CREDIT = 8,
+    MORE_HAS_EXCEPT = 16,
+    MORE_ALL = 31,
+    MORE_BYTES = 9
+};
 enum { RULE_FIXED_BYTES = 55, IN_FORCE_FIXED_BYTES = 16, COUNTER_BYTES = 56 };
 
-static_assert(RULE_FIXED_BYTES + MORE_BYTES + 4 * APPROVERS_MAX + 4 * sizeof(struct own_name) <=
+static_assert(RULE_FIXED_BYTES + MORE_BYTES + 4 * APPROVERS_MAX +
+                          (4 + EXCEPTIONS_MAX) * sizeof(struct own_name) <=
                       ROW_BYTES_MAX &&
                   IN_FORCE_FIXED_BYTES + 8 * IN_FORCE_MAX <= ROW_BYTES_MAX,
               "each fits its row");
@@ -57,8 +69,8 @@ size_t rule_row_write(const void *value, uint8_t *row)
 {
     const struct rule *rule = value;
     assert(rule->approvers_count <= APPROVERS_MAX && rule->holder < USER_LOCAL);
-    row[0] = (uint8_t)(rule->per | (rule->has_max ? ROW_HAS_MAX : 0) | (rule->lent ? ROW_LENT : 0) |
-                       (rule->restores ? ROW_RESTORES : 0) |
+    row[0] = (uint8_t)((rule->per & PERIOD_BITS) | (rule->has_max ? ROW_HAS_MAX : 0) |
+                       (rule->lent ? ROW_LENT : 0) | (rule->restores ? ROW_RESTORES : 0) |
                        (rule->restores_unapproved ? ROW_RESTORES_UNAPPROVED : 0) |
                        (rule->exempt_forced ? ROW_EXEMPT_FORCED : 0) |
                        (rule->has_tier ? ROW_HAS_TIER : 0));
@@ -79,11 +91,18 @@ size_t rule_row_write(const void *value, uint8_t *row)
     at = name_put(at, &rule->debit);
     at = name_put(at, &rule->credit);
     at = rule->has_tier ? name_put(at, &rule->tier) : at;
-    if (rule->counts_forced || rule->counts_all_tiers || rule->updated_seq != 0) {
-        at[0] = (uint8_t)((rule->counts_forced ? MORE_COUNTS_FORCED : 0) |
-                          (rule->counts_all_tiers ? MORE_COUNTS_ALL_TIERS : 0));
+    const uint8_t more =
+        (uint8_t)((rule->counts_forced ? MORE_COUNTS_FORCED : 0) |
+                  (rule->counts_all_tiers ? MORE_COUNTS_ALL_TIERS : 0) |
+                  (rule->per & MORE_PERIOD_BIT) | (rule->each_credit ? MORE_EACH_CREDIT : 0) |
+                  (rule->except_count > 0 ? MORE_HAS_EXCEPT : 0));
+    if (more != 0 || rule->updated_seq != 0) {
+        at[0] = more;
         put_u64(at + 1, rule->updated_seq);
         at += MORE_BYTES;
+    }
+    for (uint32_t i = 0; i < rule->except_count; i++) {
+        at = name_put(at, &rule->except[i]);
     }
     return (size_t)(at - row);
 }
@@ -94,7 +113,18 @@ static bool more_read(struct reader *reader, struct rule *rule)
     rule->updated_seq = read_u64(reader);
     rule->counts_forced = (flags & MORE_COUNTS_FORCED) != 0;
     rule->counts_all_tiers = (flags & MORE_COUNTS_ALL_TIERS) != 0;
-    return !reader->failed && flags <= (rule->holder != 0 ? 0 : MORE_ALL) &&
+    rule->per |= flags & MORE_PERIOD_BIT;
+    rule->each_credit = (flags & MORE_EACH_CREDIT) != 0;
+    while (reader_left(reader) > 0 && rule->except_count < EXCEPTIONS_MAX) {
+        if (!name_read(reader, pattern_valid, &rule->except[rule->except_count++])) {
+            return false;
+        }
+    }
+    return !reader->failed && (flags & ~(rule->holder != 0 ? MORE_PERIOD_BIT : MORE_ALL)) == 0 &&
+           ((flags & MORE_HAS_EXCEPT) != 0) == (rule->except_count > 0) &&
+           rule->per <= (rule->each_credit ? PERIOD_BALANCE : PERIOD_YEAR) &&
+           IMPLIES(rule->per != PERIOD_PAYMENT, rule->has_max) &&
+           IMPLIES(rule->each_credit, rule->approvers_count == 0) &&
            IMPLIES(rule->counts_all_tiers, rule->has_tier) && rule->updated_seq <= SEQ_MAX &&
            (rule->updated_seq == 0 ? flags != 0 : rule->updated_seq > rule->seq);
 }

@@ -139,7 +139,10 @@ struct decision {
     u128 needed;         /* of a refusal over an amount: what was asked for; 0: it is about none */
     i128 available;      /* and what would have passed */
     struct uuid payment; /* that a refusal names (reference_conflict); nil: none */
-    uint64_t rule;       /* seq of the mandate or rule that refused it (code_names_rule); else 0 */
+    /* Not recorded. Of a tier that no rule names: a bit for the place of each rule that names one.
+     */
+    uint64_t tier_rules;
+    uint64_t rule; /* seq of the mandate or rule that refused it (code_names_rule); else 0 */
     /* Of a payment that follows one: who did so before; 0: nobody. */
     uint64_t follower_before;
     int64_t ends_ns;      /* of an accepted raise: the new end of its hold; else 0 */

@@ -87,8 +87,11 @@ enum status read_rule_refusal(struct store_txn *txn, const struct decision *deci
     if (status != STATUS_OK) {
         return store_referred(status);
     }
-    outcome->limit = (struct outcome_limit){
-        .is_mandate = rule.holder != 0, .per = rule.per, .scale = currency.scale};
+    outcome->limit = (struct outcome_limit){.kind = rule.holder != 0   ? LIMIT_MANDATE
+                                                    : rule.each_credit ? LIMIT_CREDIT_RULE
+                                                                       : LIMIT_DEBIT_RULE,
+                                            .per = rule.per,
+                                            .scale = currency.scale};
     return id_borrow(txn, rule.seq, &outcome->subject);
 }
 
@@ -126,14 +129,15 @@ static enum status in_force_read(struct store_txn *txn, uint64_t holder, struct 
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* An agent also sees the rules that bind what it may pay. */
+/* An agent also sees the debit rules that bind what it may pay. */
 static bool is_seen(struct run *run, const struct rule *rule)
 {
     struct in_force held;
     if (run->viewer == NULL || rule_concerns(rule, run->viewer)) {
         return true;
     }
-    if (rule->holder != 0 || !state_in_force(run_view(run), run->viewer->number, &held)) {
+    if (rule->holder != 0 || rule->each_credit ||
+        !state_in_force(run_view(run), run->viewer->number, &held)) {
         return false;
     }
     for (uint32_t i = 0; i < held.count; i++) {
@@ -158,8 +162,10 @@ static enum status rule_add(struct run *run, const struct rule *rule, const stru
         return STATUS_OK;
     }
     enum status status = read_rule_shown(run->txn, rule, run->head.time_ns, &shown);
-    if (status == STATUS_OK && account != NULL) {
-        shown.of_account = true;
+    shown.of_account = account != NULL;
+    if (account != NULL && rule->per == PERIOD_BALANCE) {
+        shown.available = rule_room(rule, account, 0);
+    } else if (status == STATUS_OK && account != NULL) {
         status = available_fill(run->txn, account->number, run->head.time_ns, &shown);
     }
     if (status == STATUS_OK) {

@@ -9,6 +9,7 @@
 #include "ledger/model/level.h"
 #include "ledger/model/state.h"
 #include "ledger/rules/credit/terms.h"
+#include "ledger/rules/tiers/tier.h"
 
 /* Erased metadata is empty, and so differs from that of every request. */
 static struct text metadata_of(struct view *view, const struct account *account)
@@ -112,7 +113,7 @@ enum code account_update_decide(struct view *view, const struct command *command
         decision->field = FIELD_STATE;
         return CODE_ACCOUNT_NOT_EMPTY;
     }
-    return CODE_OK;
+    return update->has_tier ? tier_decide(view, &account, update->tier, decision) : CODE_OK;
 }
 
 void account_update_effect(struct view *view, const struct command *command,

@@ -10,6 +10,7 @@
 #include "ledger/rules/credit/expiry.h"
 #include "ledger/rules/credit/terms.h"
 #include "ledger/rules/rights.h"
+#include "ledger/rules/tiers/tier.h"
 #include "ledger/rules/void.h"
 
 #include <string.h>
@@ -33,6 +34,7 @@ static void decision_begin(struct decision *decision, const struct execution *ex
     decision->follower_before = 0;
     decision->ends_ns = 0;
     decision->rule = 0;
+    decision->tier_rules = 0;
     decision->counted.count = 0;
     decision->shares_id = command->kind == COMMAND_PAYMENT && payment_shares_id(&command->payment);
     decision->keeps_id = false;
@@ -119,7 +121,14 @@ enum code account_open_decide(struct view *view, const struct command *command,
         decision->field = FIELD_CURRENCY;
         return CODE_CURRENCY_NOT_FOUND;
     }
-    return credit_terms_given(open) ? credit_open_decide(view, open, decision) : CODE_OK;
+    if (credit_terms_given(open)) {
+        return credit_open_decide(view, open, decision);
+    }
+    struct account account = {.id_size = (uint8_t)open->id.size,
+                              .debit_normal = open->debit_normal,
+                              .currency = currency.number};
+    memcpy(account.id, open->id.data, open->id.size);
+    return tier_decide(view, &account, open->tier, decision);
 }
 
 void account_open_effect(struct view *view, const struct command *command,
@@ -241,6 +250,7 @@ void ledger_execute(struct view *view, const struct execution *execution, uint64
     plan_begin(&plan);
     plan.atomic = execution->atomic;
     plan.replicated = execution->replicated;
+    plan.simulated = execution->simulated;
     decision_begin(decision, execution, seq, command);
     if (execution->claim != NULL && !void_command_fits(view, execution->claim, command)) {
         decision->code = CODE_INTERNAL;

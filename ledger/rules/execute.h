@@ -6,7 +6,8 @@
  * The order of checks is a contract with clients (docs/reference/protocol.md): id seen before,
  * original, accounts exist, currency, accounts differ, closed accounts, expired accounts,
  * preconditions (reference), valid_until, up_to amounts, overflow, frozen accounts, balance limits,
- * conditions, mandates, rules; each check runs over all legs before the next check begins.
+ * conditions, mandates, debit rules, credit rules; each check runs over all legs before the next
+ * check begins.
  */
 #ifndef LEDGER_EXECUTE_H
 #define LEDGER_EXECUTE_H
@@ -28,6 +29,7 @@ struct execution {
     bool atomic;   /* it is an item of one */
     /* Every node decides it. Metadata text is then not compared, as some may have erased it. */
     bool replicated;
+    bool simulated; /* by payment.simulate, which leaves no record */
     /* It comes from a committed entry, and the leader's state may have been wrong (void.h). */
     const struct claim *claim;
 };

@@ -9,16 +9,29 @@
 #include "base/system/clock.h"
 #include "ledger/model/level.h"
 #include "ledger/model/rule.h"
+#include "ledger/rules/sight.h"
 
 /* Far above every limit, and far enough below 2^128 for one more payment. */
 #define COUNT_MAX ((u128)1 << 127)
 
 enum { SHARE_LEGS_PER_MATCH = 4 }; /* share_take passes so many in the time of one match */
 
-static uint64_t debit_counted(const struct payment *payment, uint32_t leg)
+/* The side of a leg that a rule limits. An expiring account pays as its main account. */
+static uint32_t side_limited(const struct rule *rule, const struct payment *payment, uint32_t leg)
 {
-    return payment->legs[MUTANT("credit-has-own-counter") ? leg : payment_party_leg(payment, leg)]
-        .debit.number;
+    return rule->each_credit ? 2 * leg + 1 : 2 * payment_party_leg(payment, leg);
+}
+
+static const struct account *account_at(const struct plan *plan, uint32_t side)
+{
+    return &plan->accounts[plan->side_account[side]];
+}
+
+static uint64_t account_counted(const struct rule *rule, const struct payment *payment,
+                                uint32_t leg)
+{
+    const bool is_own = MUTANT("credit-has-own-counter") && !rule->each_credit;
+    return payment_side(payment, is_own ? 2 * leg : side_limited(rule, payment, leg))->number;
 }
 
 struct share share_take(const struct rule *rule, const struct payment *payment, uint64_t *legs)
@@ -26,10 +39,10 @@ struct share share_take(const struct rule *rule, const struct payment *payment, 
     assert(*legs != 0);
     struct share share = {.leg = (uint32_t)__builtin_ctzll(*legs)};
     assert(share.leg < payment->legs_count);
-    share.account = rule->holder != 0 ? 0 : debit_counted(payment, share.leg);
+    share.account = rule->holder != 0 ? 0 : account_counted(rule, payment, share.leg);
     for (uint32_t i = share.leg; i < payment->legs_count; i++) {
         if ((*legs & leg_bit(i)) != 0 &&
-            (rule->holder != 0 || debit_counted(payment, i) == share.account)) {
+            (rule->holder != 0 || account_counted(rule, payment, i) == share.account)) {
             share.amount += payment->legs[i].amount;
             *legs &= ~leg_bit(i);
         }
@@ -42,8 +55,9 @@ static int64_t window_time_ns(const struct decision *decision)
     return MUTANT("window-by-node-clock") ? clock_wall_ns(clock_system()) : decision->time_ns;
 }
 
+/* Adds to *matches the patterns of `except` that it may have compared. */
 static uint64_t legs_covered(const struct rule *rule, const struct payment *payment,
-                             const struct plan *plan)
+                             const struct plan *plan, uint32_t *matches)
 {
     uint64_t legs = 0;
     if (rule->exempt_forced &&
@@ -53,11 +67,12 @@ static uint64_t legs_covered(const struct rule *rule, const struct payment *paym
     }
     for (uint32_t i = 0; i < payment->legs_count; i++) {
         const uint32_t party = MUTANT("credit-passes-rules") ? i : payment_party_leg(payment, i);
-        const struct account *debit = &plan->accounts[plan->side_account[2 * party]];
-        const struct account *credit = &plan->accounts[plan->side_account[2 * party + 1]];
-        if (rule_counts(rule, debit) &&
-            pattern_takes(name_text(&rule->credit), (struct text){credit->id, credit->id_size})) {
-            legs |= leg_bit(i);
+        const uint32_t side = 2 * party + (rule->each_credit ? 1 : 0);
+        if (rule_counts(rule, account_at(plan, side))) {
+            const struct account *other = account_at(plan, side ^ 1);
+            legs |=
+                rule_takes_other(rule, (struct text){other->id, other->id_size}) ? leg_bit(i) : 0;
+            *matches += rule->except_count;
         }
     }
     return legs;
@@ -79,11 +94,58 @@ static bool only_counts(const struct rule *rule, const struct payment *payment,
     if (rule->holder != 0) {
         return payment->kind == KIND_CAPTURE && !MUTANT("mandate-refuses-excess");
     }
-    const uint32_t side = 2 * payment_party_leg(payment, leg);
     return (payment_forces_debit(payment) &&
             (rule->counts_forced || MUTANT("force-passes-rules"))) ||
            (rule->counts_all_tiers && !MUTANT("other-tiers-refused") &&
-            !rule_applies(rule, &plan->accounts[plan->side_account[side]]));
+            !rule_applies(rule, account_at(plan, side_limited(rule, payment, leg))));
+}
+
+static bool refuse(const struct rule *rule, const struct share *share, u128 left,
+                   struct decision *decision)
+{
+    decision->code = CODE_LIMIT_EXCEEDED;
+    decision->field = FIELD_AMOUNT;
+    decision->leg = share->leg;
+    decision->rule = rule->seq;
+    decision->available = (i128)left;
+    decision->needed = share->amount;
+    decision->counted.count = 0;
+    return false;
+}
+
+/*
+ * A balance rule against the legs that it covers. Only a payment that posts at once is netted: a
+ * capture or an approval is never judged, and a capture can leave out the legs that pay.
+ */
+static bool balance_allows(struct view *view, const struct rule *rule,
+                           const struct payment *payment, const struct plan *plan, uint64_t legs,
+                           bool waits, struct decision *decision)
+{
+    const bool holds = payment_reserves(payment);
+    const bool nets =
+        (!holds || MUTANT("hold-is-netted")) && (!waits || MUTANT("pending-is-netted"));
+    uint32_t matches = 0;
+    while (legs != 0) {
+        struct share share = share_take(rule, payment, &legs);
+        const uint32_t index = plan->side_account[2 * share.leg + 1];
+        u128 debits = 0;
+        u128 credits = 0;
+        for (uint32_t i = 0; i < payment->legs_count; i++) {
+            debits += plan->side_account[2 * i] == index ? payment->legs[i].amount : 0;
+            credits += plan->side_account[2 * i + 1] == index ? payment->legs[i].amount : 0;
+        }
+        matches += 2 * payment->legs_count / SHARE_LEGS_PER_MATCH;
+        /* The plan's copy has this payment already. */
+        const i128 undone = (holds ? 0 : (i128)debits) - (i128)credits;
+        const u128 room = rule_room(rule, &plan->accounts[index], undone);
+        const u128 offset = nets ? debits : 0;
+        if (share.amount > offset + room && !only_counts(rule, payment, plan, share.leg)) {
+            share.amount -= offset;
+            return refuse(rule, &share, room, decision);
+        }
+    }
+    view->rows_read += matches / WORK_MATCHES_PER_ROW;
+    return true;
 }
 
 /* One mandate or rule against the legs that it covers. False: it refuses them. */
@@ -108,7 +170,8 @@ static bool rule_allows(struct view *view, const struct rule *rule, const struct
             state_counter(view, rule->seq, share.account, &counter);
         }
         if (MUTANT("tier-starts-afresh") && rule->has_tier &&
-            counter.changed_seq < plan->accounts[plan->side_account[2 * share.leg]].tier_seq) {
+            counter.changed_seq <
+                account_at(plan, side_limited(rule, payment, share.leg))->tier_seq) {
             counter.used = 0;
         }
         const bool dated = MUTANT("limit-by-effective-time") && payment->has_effective_at;
@@ -125,20 +188,56 @@ static bool rule_allows(struct view *view, const struct rule *rule, const struct
         if (MUTANT("refused-counted")) {
             limits_count(view, payment, decision);
         }
-        decision->code = CODE_LIMIT_EXCEEDED;
-        decision->field = FIELD_AMOUNT;
-        decision->leg = share.leg;
-        decision->rule = rule->seq;
-        decision->available = (i128)left;
-        decision->needed = share.amount;
-        decision->counted.count = 0;
-        return false;
+        return refuse(rule, &share, left, decision);
     }
     view->rows_read += matches / WORK_MATCHES_PER_ROW;
     if (legs != 0 && rule->per != PERIOD_PAYMENT) {
         covers_add(&decision->counted, rule->seq, legs);
     }
     return true;
+}
+
+/* A simulation leaves no record, so it must not test the limits of a payee that is hidden. */
+static uint64_t legs_received(const struct payment *payment, const struct plan *plan)
+{
+    if (payment->kind == KIND_REFUND && !MUTANT("refund-is-received")) {
+        return 0;
+    }
+    uint64_t legs = UINT64_MAX;
+    for (uint32_t i = 0; plan->simulated && i < payment->legs_count; i++) {
+        const bool is_seen =
+            sight_account(sight_viewer(plan->payer), text_of(account_at(plan, 2 * i + 1)->id));
+        legs &= is_seen || MUTANT("simulation-probes-payee") ? UINT64_MAX : ~leg_bit(i);
+    }
+    return legs;
+}
+
+/*
+ * The credit rules come last. A payer then cannot test them with a payment that its own limits
+ * refuse anyway, and a balance rule knows whether the payment will wait.
+ */
+static bool rules_allow(struct view *view, const struct payment *payment, const u128 *earlier,
+                        const struct plan *plan, struct decision *decision, struct beyond *beyond)
+{
+    struct rules room; /* not zeroed: it is large */
+    const struct rules *rules = state_rules(view, &room);
+    uint32_t matches = rules->count * payment->legs_count;
+    const uint64_t received = legs_received(payment, plan);
+    bool allowed = true;
+    for (uint32_t i = 0; i < rules->count && allowed; i++) {
+        const struct rule *rule = &rules->list[rules->order[i]];
+        const uint64_t legs = legs_covered(rule, payment, plan, &matches) &
+                              (rule->each_credit ? received : UINT64_MAX);
+        if (legs == 0) {
+            continue;
+        }
+        view->rows_read++;
+        allowed = rule->per == PERIOD_BALANCE
+                      ? balance_allows(view, rule, payment, plan, legs, beyond->count > 0, decision)
+                      : rule_allows(view, rule, payment, earlier, plan, legs, decision, beyond);
+    }
+    view->rows_read += 1 + matches / WORK_MATCHES_PER_ROW;
+    return allowed;
 }
 
 bool limits_allow(struct view *view, const struct payment *payment, const u128 *earlier,
@@ -155,20 +254,9 @@ bool limits_allow(struct view *view, const struct payment *payment, const u128 *
             return false;
         }
     }
-    if (view->count[TABLE_RULES] == 0 || (MUTANT("hold-passes-rule") && payment_holds(payment))) {
-        return true;
-    }
-    struct rules room; /* not zeroed: it is large */
-    const struct rules *rules = state_rules(view, &room);
-    view->rows_read += 1 + rules->count * payment->legs_count / WORK_MATCHES_PER_ROW;
-    for (const struct rule *one = rules->list; one < rules->list + rules->count; one++) {
-        const uint64_t legs = legs_covered(one, payment, plan);
-        view->rows_read += legs != 0 ? 1 : 0;
-        if (legs != 0 && !rule_allows(view, one, payment, earlier, plan, legs, decision, beyond)) {
-            return false;
-        }
-    }
-    return true;
+    return view->count[TABLE_RULES] == 0 ||
+           (MUTANT("hold-passes-rule") && payment_holds(payment)) ||
+           rules_allow(view, payment, earlier, plan, decision, beyond);
 }
 
 static uint64_t legs_counted(const struct covers *counted, uint64_t rule_seq)

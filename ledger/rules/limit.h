@@ -22,8 +22,9 @@ static inline bool limits_matter(const struct view *view, const struct plan *pla
 
 /*
  * Judges a payment, hold or refund that has passed all other checks, against the mandates that
- * rights_on_legs has found (plan->mandates), then against all rules. Writes nothing. For a raise or
- * an excess, a limit per payment also counts the `earlier` amount of each leg.
+ * rights_on_legs has found (plan->mandates), then against the debit rules, and last against the
+ * credit rules. Its legs must be in the plan's accounts already. Writes nothing. For a raise or an
+ * excess, a limit per payment also counts the `earlier` amount of each leg.
  *
  * False: CODE_LIMIT_EXCEEDED, with all that the decision says of it. Else decision->counted has
  * what limits_count will move: everything that covers it, but for the rules in *beyond.
@@ -54,7 +55,7 @@ uint64_t legs_moving(const struct payment *payment);
 
 /* What one counter takes of a payment. */
 struct share {
-    uint64_t account; /* number of the debited one; 0 under a mandate */
+    uint64_t account; /* number of the limited one; 0 under a mandate */
     uint32_t leg;     /* the first */
     u128 amount;
 };

@@ -180,6 +180,7 @@ bool rights_on_legs(struct view *view, const struct user *payer, const struct pa
     const bool ends_hold = payment->kind == KIND_CAPTURE || payment_only_frees(payment);
     uint64_t to_others = 0;
     uint64_t needed = 0; /* the legs that need a right */
+    uint64_t to_own = 0; /* of a refund or raise: the credit account cannot be what it lacks */
     struct legs legs;    /* not zeroed: it is large */
     legs.count = payment->legs_count;
     legs.foreign = legs.covered = legs.debitable = legs.collected = 0;
@@ -201,6 +202,9 @@ bool rights_on_legs(struct view *view, const struct user *payer, const struct pa
         if ((needs || payment->kind == KIND_RAISE) && !may_pay(payer, leg)) {
             legs.foreign |= leg_bit(i);
             legs.debitable |= owns(payer, &leg->debit) ? leg_bit(i) : 0;
+            to_own |= payment_follows(payment) && !ends_hold && owns(payer, &leg->credit)
+                          ? leg_bit(i)
+                          : 0;
         }
     }
     if (!expiring_allowed(payment, &legs, needed, decision)) {
@@ -225,7 +229,7 @@ bool rights_on_legs(struct view *view, const struct user *payer, const struct pa
         mandates_cover(view, payer, decision, &legs, mandates);
     }
     if ((legs.foreign & needed & ~legs.covered) != 0) {
-        return refuse(decision, legs.foreign & needed & ~legs.covered, legs.debitable);
+        return refuse(decision, legs.foreign & needed & ~legs.covered, legs.debitable & ~to_own);
     }
     const uint64_t cut = payment->kind == KIND_CAPTURE && !MUTANT("payer-captures-less") &&
                                  !(payment->keep && MUTANT("payer-captures-with-keep"))

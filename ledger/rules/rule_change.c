@@ -138,6 +138,51 @@ static enum code approvers_check(struct view *view, const struct rule_create *cr
     return CODE_OK;
 }
 
+/* The first field that means nothing in a rule with each_credit; FIELD_NONE if there is none. */
+static enum field credit_rule_misfit(const struct rule_create *create)
+{
+    return create->approvers.count > 0       ? FIELD_APPROVERS
+           : create->exempt_forced           ? FIELD_EXEMPT_FORCED
+           : period_has_counter(create->per) ? FIELD_NONE
+           : create->restores                ? FIELD_RESTORES
+           : create->restores_unapproved     ? FIELD_RESTORES_UNAPPROVED
+           : create->counts_all_tiers        ? FIELD_COUNTS_ALL_TIERS
+                                             : FIELD_NONE;
+}
+
+static bool names_debit_normal(struct view *view, struct text pattern)
+{
+    uint64_t number = 0;
+    struct account account;
+    return account_id_valid(pattern) && state_account_number(view, pattern, &number) &&
+           state_account(view, number, &account) && account.debit_normal;
+}
+
+static struct text credit_of(const struct rule_create *create)
+{
+    return create->credit.size > 0 ? create->credit : TEXT("*");
+}
+
+static enum code rule_check(struct view *view, const struct rule_create *create,
+                            struct decision *decision)
+{
+    if (create->each_credit && create->credit.size == 0) {
+        return refuse(decision, CODE_MISSING_FIELD, FIELD_CREDIT);
+    }
+    if (create->each_credit && credit_rule_misfit(create) != FIELD_NONE) {
+        return refuse(decision, CODE_FIELD_INVALID, credit_rule_misfit(create));
+    }
+    const struct text other = create->each_credit ? create->debit : credit_of(create);
+    for (uint32_t i = 0; i < create->except.count; i++) {
+        if (pattern_within(other, create->except.list[i])) {
+            return refuse(decision, CODE_FIELD_INVALID, FIELD_EXCEPT);
+        }
+    }
+    return create->per == PERIOD_BALANCE && names_debit_normal(view, create->credit)
+               ? refuse(decision, CODE_FIELD_INVALID, FIELD_CREDIT)
+               : approvers_check(view, create, decision);
+}
+
 static bool is_lent_by(const struct rule *mandate, const struct user *user)
 {
     return mandate->lent && mandate->giver == user->number;
@@ -174,8 +219,11 @@ enum code rule_create_decide(struct view *view, const struct command *command,
     if (state_rule_named(view, create->id, &taken)) {
         return refuse(decision, CODE_ALREADY_EXISTS, FIELD_ID);
     }
-    const enum code code = is_mandate ? mandate_check(view, create, decision)
-                                      : approvers_check(view, create, decision);
+    if (create->per == PERIOD_BALANCE && (is_mandate || !create->each_credit)) {
+        return refuse(decision, CODE_FIELD_INVALID, FIELD_PER);
+    }
+    const enum code code =
+        is_mandate ? mandate_check(view, create, decision) : rule_check(view, create, decision);
     if (code != CODE_OK) {
         return code;
     }
@@ -226,7 +274,7 @@ void rule_create_effect(struct view *view, const struct command *command, struct
                         .until_ns = INT64_MAX};
     name_set(&rule.id, create->id);
     name_set(&rule.debit, create->debit);
-    name_set(&rule.credit, create->credit.size > 0 ? create->credit : TEXT("*"));
+    name_set(&rule.credit, credit_of(create));
     if (is_of_mandate(command)) {
         if (!state_user(view, create->holder.number, &user)) {
             view_fail(view, STATUS_CORRUPT);
@@ -239,6 +287,10 @@ void rule_create_effect(struct view *view, const struct command *command, struct
         rule.exempt_forced = create->exempt_forced;
         rule.counts_forced = create->counts_forced;
         rule.counts_all_tiers = create->counts_all_tiers;
+        rule.each_credit = create->each_credit;
+        for (; rule.except_count < create->except.count; rule.except_count++) {
+            name_set(&rule.except[rule.except_count], create->except.list[rule.except_count]);
+        }
         rule.has_tier = create->has_tier;
         if (create->has_tier && create->tier.size > 0) {
             name_set(&rule.tier, create->tier);

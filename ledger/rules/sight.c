@@ -190,6 +190,16 @@ void sight_veil_balances(const struct user *viewer, struct outcome *outcome)
     outcome->rows_count = kept;
 }
 
+/* What binds a payer is not the payee's business, and the other way round. */
+static bool sees_limit(const struct user *viewer, const struct payment_shown *shown)
+{
+    const struct leg *leg = &shown->payment.legs[shown->outcome.leg];
+    if (shown->outcome.limit.kind == LIMIT_CREDIT_RULE && !MUTANT("payee-limit-shown")) {
+        return sight_account(viewer, leg->credit.text);
+    }
+    return sight_sender(viewer, text_of(shown->by.id)) || sight_account(viewer, leg->debit.text);
+}
+
 /* The code and the field stay: he must know what to mend. */
 static void refusal_veil(const struct user *viewer, struct payment_shown *shown)
 {
@@ -209,9 +219,7 @@ static void refusal_veil(const struct user *viewer, struct payment_shown *shown)
         return;
     case CODE_LIMIT_EXCEEDED:
     case CODE_APPROVAL_NEEDED:
-        /* What binds a payer is not the payee's business. */
-        if (!sight_sender(viewer, text_of(shown->by.id)) &&
-            !sight_account(viewer, leg->debit.text)) {
+        if (!sees_limit(viewer, shown)) {
             outcome->subject = TEXT("");
             outcome->currency = TEXT("");
             outcome->available = 0;

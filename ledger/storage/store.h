@@ -145,7 +145,7 @@ uint64_t store_warm_number(struct store_txn *txn, struct text id);
 /* The second step if the number is known. */
 void store_warm_account(struct store_txn *txn, uint64_t number);
 /* Prefetches the counters of a payer. */
-void store_warm_payer(struct store_txn *txn, uint64_t account);
+void store_warm_payer(struct store_txn *txn, uint64_t account, bool is_credited);
 /* A valid row of ledger/storage/limits/payer_row.h, borrowed until the next write. */
 enum status MUST_CHECK store_payer_row(struct store_txn *txn, uint64_t account, struct text *row);
 /* For readers: a counter, or an older one that has changed since `seq`, which is cheaper to read.

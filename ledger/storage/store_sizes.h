@@ -27,7 +27,7 @@ enum {
     CHANGES_ACCOUNTS_PER_BLOCK = 24,
     CHANGES_SLICE_BLOCKS = 512,
 
-    /* With their maps, the copies of counters take 20 MiB, and those of the other tables 5 MiB. */
+    /* With their maps, the copies of counters take 20 MiB, and those of the other tables 7 MiB. */
     COUNTER_COPIES = 128 * 1024 - 1,
     LIMIT_COPIES = 2048 - 1,
     ID_COPIES = 16 * 1024 - 1 /* for two full batches */

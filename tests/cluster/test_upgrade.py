@@ -12,7 +12,7 @@ from exit_statuses import UNREACHABLE
 from harness import Skip, case
 
 NEWER = 69
-LEVEL = 6  # the highest that this build runs
+LEVEL = 7  # the highest that this build runs
 
 
 def next_build(run):

@@ -121,8 +121,8 @@ async def the_command_line_has_all_options(run):
     made = cli.run("rule", "create", rule, "--debit", alice, "--max", money(150), "--per", "total",
                    "--tier", "gold", "--restores", "--exempt-forced").stdout
     assert "tier gold, restores, exempts forced refunds" in made, made
-    assert "no rule has the tier Gold" in \
-        cli.run("account", "update", alice, "--tier", "Gold").stderr
+    assert 'or use "gold"' in \
+        cli.run("account", "update", alice, "--tier", "Gold", status=USAGE).stderr
     assert cli.run("account", "update", alice, "--tier", "gold").stderr == ""
     late = cli.json("pay", cli.bank, alice, money(200), "--effective-at", "2025-12-31")["id"]
     assert "effective at: 2025-12-31T00:00:00 UTC" in cli.run("payment", "get", late).stdout

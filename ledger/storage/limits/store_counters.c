@@ -143,7 +143,9 @@ enum status store_counter_put(struct store_txn *txn, struct text key, const stru
     return counter_add(txn, key, &payer, counter);
 }
 
-void store_warm_payer(struct store_txn *txn, uint64_t account)
+void store_warm_payer(struct store_txn *txn, uint64_t account, bool is_credited)
 {
-    cache_warm_row(&txn->store->held[HELD_PAYERS], account);
+    if (!is_credited || txn->store->limits.rules.counts_credits) {
+        cache_warm_row(&txn->store->held[HELD_PAYERS], account);
+    }
 }

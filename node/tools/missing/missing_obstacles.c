@@ -7,6 +7,7 @@
 
 #include "node/tools/missing/missing_period.h"
 #include "node/tools/missing/missing_rule.h"
+#include "node/tools/missing/missing_tier.h"
 
 #include <search.h>
 #include <stdio.h>
@@ -24,8 +25,9 @@ struct name {
 struct terms {
     struct name name;
     bool is_changed; /* in either history */
-    bool is_asked;   /* the next five fields are the cluster's, or else those of the opening */
+    bool is_asked;   /* the next six fields are the cluster's, or else those of the opening */
     char tier[TIER_BYTES_MAX + 1];
+    char currency[CURRENCY_CODE_BYTES_MAX + 1];
     bool debit_normal;
     bool expires;  /* such an account can have no overdraft */
     uint8_t state; /* enum account_state */
@@ -37,7 +39,7 @@ struct terms {
     struct terms *lifted_next;
 };
 
-/* One account under one rule with a period. */
+/* One account under one rule with a period or a balance. */
 struct usage {
     struct name name;
     bool is_asked;
@@ -55,6 +57,7 @@ struct obstacles {
     struct live_rule rules[IN_FORCE_MAX];
     uint32_t rules_count;
     struct periods periods;
+    struct tier_pass pass;
     bool needs_history; /* the cluster has changed an overdraft limit */
     bool failed;        /* an error was printed */
     uint64_t written;
@@ -96,9 +99,9 @@ static struct terms *terms_find(struct obstacles *obstacles, struct text id, boo
     return node_find(obstacles, &obstacles->terms, 0, id, add ? sizeof(struct terms) : 0);
 }
 
-static struct usage *usage_of(struct obstacles *obstacles, uint32_t rule, struct text debit)
+static struct usage *usage_of(struct obstacles *obstacles, uint32_t rule, struct text id)
 {
-    return node_find(obstacles, &obstacles->usages, rule, debit, sizeof(struct usage));
+    return node_find(obstacles, &obstacles->usages, rule, id, sizeof(struct usage));
 }
 
 static u128 limit_of(const struct overdraft *overdraft)
@@ -106,17 +109,12 @@ static u128 limit_of(const struct overdraft *overdraft)
     return overdraft->kind == OVERDRAFT_UNLIMITED ? UNLIMITED : overdraft->limit;
 }
 
-static void tier_take(struct terms *terms, struct text tier)
+static void labels_take(struct terms *terms, struct text currency, struct text tier)
 {
+    (void)snprintf(terms->currency, sizeof(terms->currency), "%.*s", (int)currency.size,
+                   currency.data);
     (void)snprintf(terms->tier, sizeof(terms->tier), "%.*s", (int)tier.size,
                    tier.size > 0 ? tier.data : "");
-}
-
-static bool rule_covers(const struct live_rule *rule, const struct leg *leg)
-{
-    return leg->amount > 0 && text_equal(name_text(&rule->currency), leg->currency.text) &&
-           pattern_takes(name_text(&rule->debit), leg->debit.text) &&
-           pattern_takes(name_text(&rule->credit), leg->credit.text);
 }
 
 /* ---- what the cluster has ------------------------------------------------------------------- */
@@ -205,7 +203,7 @@ bool obstacles_note(struct obstacles *obstacles, const struct command *command)
         if (terms != NULL) {
             terms->debit_normal = open->debit_normal;
             terms->expires = open->has_expires_at;
-            tier_take(terms, open->tier);
+            labels_take(terms, open->currency.text, open->tier);
             terms->overdraft = limit_of(&open->overdraft);
             terms->overdraft_old = terms->overdraft;
         }
@@ -221,7 +219,7 @@ bool obstacles_note(struct obstacles *obstacles, const struct command *command)
     const bool ends = command->kind == COMMAND_RULE_END;
     for (uint32_t i = 0;
          (ends || command->kind == COMMAND_RULE_UPDATE) && i < obstacles->rules_count; i++) {
-        if (text_equal(name_text(&obstacles->rules[i].id), command_text(command, FIELD_ID))) {
+        if (text_equal(name_text(&obstacles->rules[i].terms.id), command_text(command, FIELD_ID))) {
             *(ends ? &obstacles->rules[i].was_ended : &obstacles->rules[i].was_updated) = true;
         }
     }
@@ -266,7 +264,7 @@ static void terms_ask(struct obstacles *obstacles, struct terms *terms)
     terms->debit_normal = text_equal(missing_text(row, "normal"), TEXT("debit"));
     terms->expires = value_member(row, "main") != NULL;
     terms->overdraft = missing_limit(row, "overdraft");
-    tier_take(terms, missing_text(row, "tier"));
+    labels_take(terms, missing_text(row, "currency"), missing_text(row, "tier"));
     terms->state = text_equal(state, text_of(account_state_names[ACCOUNT_FROZEN])) ? ACCOUNT_FROZEN
                    : text_equal(state, text_of(account_state_names[ACCOUNT_CLOSED]))
                        ? ACCOUNT_CLOSED
@@ -371,7 +369,7 @@ void obstacles_reserved(struct obstacles *obstacles, const struct decision *deci
 }
 
 /* The account if it has the rule's tier in the cluster, where a lost change of tier is absent. */
-static const struct terms *terms_of_tier(struct obstacles *obstacles, const struct live_rule *rule,
+static const struct terms *terms_of_tier(struct obstacles *obstacles, const struct rule *rule,
                                          struct text id)
 {
     struct terms *terms = terms_find(obstacles, id, true);
@@ -382,8 +380,7 @@ static const struct terms *terms_of_tier(struct obstacles *obstacles, const stru
 }
 
 /* An account that the cluster lacks has the whole limit. */
-static void usage_ask(struct obstacles *obstacles, const struct live_rule *rule,
-                      struct usage *usage)
+static void usage_ask(struct obstacles *obstacles, const struct rule *rule, struct usage *usage)
 {
     usage->is_asked = true;
     struct json_writer writer = missing_question(obstacles->missing, "rule.list");
@@ -398,55 +395,65 @@ static void usage_ask(struct obstacles *obstacles, const struct live_rule *rule,
     usage->available = row != NULL ? missing_limit(row, "available") : rule->max;
 }
 
-/* What follows a payment with use_expiring counts for the main account. */
-static struct leg leg_counted(const struct payment *payment, uint32_t index)
+/* What follows a payment with use_expiring counts for the main account, unless it credits it. */
+static struct leg leg_counted(const struct live_rule *rule, const struct payment *payment,
+                              uint32_t index)
 {
-    struct leg leg =
-        payment->legs[payment_follows(payment) ? payment_party_leg(payment, index) : index];
+    const bool is_own =
+        !payment_follows(payment) || (rule->terms.each_credit && payment->kind == KIND_REFUND);
+    struct leg leg = payment->legs[is_own ? index : payment_party_leg(payment, index)];
     leg.amount = payment->legs[index].amount;
     return leg;
 }
 
+/* What the rule judges of an account's legs, up to this one. */
+static u128 share_so_far(const struct live_rule *rule, const struct payment *payment, uint32_t last,
+                         struct text id)
+{
+    u128 sum = 0;
+    for (uint32_t i = 0; i <= last; i++) {
+        const struct leg leg = leg_counted(rule, payment, i);
+        const bool shares =
+            live_rule_judges(rule, payment, &leg) && text_equal(live_rule_account(rule, &leg), id);
+        sum += shares ? leg.amount : 0;
+    }
+    return sum;
+}
+
 /*
  * A limit per payment applies to a whole hold. A raise or a forced capture therefore passes for
- * certain only if it passed the same rule in the old ledger.
+ * certain only if it passed the same rule in the old ledger. A balance rule is taken to see all
+ * that the lost payments bring, and none of what they take, since some of them may not post.
  */
 static bool rule_may_reject(struct obstacles *obstacles, uint32_t index,
                             const struct payment *payment)
 {
-    const struct live_rule *rule = &obstacles->rules[index];
+    const struct live_rule *live = &obstacles->rules[index];
+    const struct rule *rule = &live->terms;
     bool rejects = false;
     for (uint32_t i = 0; i < payment->legs_count; i++) {
-        const struct leg counted = leg_counted(payment, i);
-        const struct leg *leg = &counted;
-        if (!rule_covers(rule, leg) ||
-            (rule->exempt_forced && payment->force && payment->kind == KIND_REFUND)) {
+        const struct leg leg = leg_counted(live, payment, i);
+        const struct text id = live_rule_account(live, &leg);
+        const bool is_judged = live_rule_judges(live, payment, &leg);
+        if (id.size == 0 || (!is_judged && rule->per != PERIOD_BALANCE)) {
             continue;
         }
-        const struct terms *terms =
-            rule->has_tier ? terms_of_tier(obstacles, rule, leg->debit.text) : NULL;
+        const struct terms *terms = rule->has_tier ? terms_of_tier(obstacles, rule, id) : NULL;
         if (rule->has_tier && terms == NULL) {
             continue;
         }
-        u128 sum = 0;
-        for (uint32_t k = 0; k <= i; k++) {
-            const struct leg other = leg_counted(payment, k);
-            const bool shares =
-                text_equal(other.debit.text, leg->debit.text) && rule_covers(rule, &other);
-            sum += shares ? other.amount : 0;
-        }
-        struct usage *usage = rule->has_period ? usage_of(obstacles, index, leg->debit.text) : NULL;
+        struct usage *usage = rule->per != PERIOD_PAYMENT ? usage_of(obstacles, index, id) : NULL;
         if (usage != NULL) {
             if (!usage->is_asked) {
                 usage_ask(obstacles, rule, usage);
             }
-            usage->sum += leg->amount;
-            rejects = rejects || usage->sum > usage->available;
+            usage->sum += leg.amount;
+            rejects = rejects || (is_judged && usage->sum > usage->available);
         } else if (payment->kind == KIND_RAISE || payment->kind == KIND_CAPTURE) {
-            rejects = rejects || rule->seq > obstacles->common || rule->was_ended ||
-                      rule->was_updated || (terms != NULL && terms->is_retiered);
+            rejects = rejects || rule->seq > obstacles->common || live->was_ended ||
+                      live->was_updated || (terms != NULL && terms->is_retiered);
         }
-        rejects = rejects || sum > rule->max;
+        rejects = rejects || share_so_far(live, payment, i, id) > rule->max;
     }
     return rejects && !(rule->counts_forced && payment_forces_debit(payment));
 }
@@ -469,39 +476,36 @@ bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment)
         struct live_rule *rule = &obstacles->rules[i];
         if (!rule->is_lifted && rule_may_reject(obstacles, i, payment) &&
             !(payment->step == STEP_APPROVE && rule->has_approvers) && is_due(&passage)) {
-            rule->is_lifted = true;
-            (void)printf("{\"method\":\"rule.end\",\"params\":{\"id\":\"%.*s\"}}\n", rule->id.size,
-                         rule->id.bytes);
-            obstacles->written++;
+            obstacles->written += live_rule_lift(rule);
         }
     }
     return !obstacles->failed;
 }
 
-/* ---- putting back --------------------------------------------------------------------------- */
-
-/* A rule's id is never free again, so its successor gets the seq of the rule as a suffix. */
-static void rule_restore(struct obstacles *obstacles, const struct live_rule *rule)
+void obstacles_tier_lift(struct obstacles *obstacles, const struct decision *decision,
+                         const struct command *command)
 {
-    char suffix[24];
-    char id[ACCOUNT_ID_BYTES_MAX + sizeof(suffix)];
-    if (rule->was_ended) {
-        (void)fprintf(stderr, "payledgerd: the requests end rule %.*s, as the old ledger did\n",
-                      rule->id.size, rule->id.bytes);
+    const bool opens = command->kind == COMMAND_ACCOUNT_OPEN;
+    if (!opens && (command->kind != COMMAND_ACCOUNT_UPDATE || !command->account_update.has_tier)) {
         return;
     }
-    const int room = ACCOUNT_ID_BYTES_MAX -
-                     snprintf(suffix, sizeof(suffix), ".r%llu", (unsigned long long)rule->seq);
-    (void)snprintf(id, sizeof(id), "%.*s%s", rule->id.size < room ? rule->id.size : room,
-                   rule->id.bytes, suffix);
-    (void)printf("{\"method\":\"rule.create\",\"params\":{\"id\":\"%s\"%s}}\n", id, rule->params);
-    obstacles->written++;
-    (void)fprintf(stderr,
-                  "payledgerd: rule %.*s could reject lost payments: the requests end it, and "
-                  "create it again after the payments as %s%s\n",
-                  rule->id.size, rule->id.bytes, id,
-                  rule->has_period ? ", which starts counting at zero" : "");
+    struct terms *terms = terms_find(obstacles, command_text(command, FIELD_ID), false);
+    if (!opens && terms != NULL && !terms->is_asked) {
+        terms_ask(obstacles, terms);
+    }
+    if (terms != NULL) {
+        obstacles->written +=
+            tier_pass_begin(&obstacles->pass, obstacles->rules, obstacles->rules_count, decision,
+                            command, text_of(terms->currency));
+    }
 }
+
+void obstacles_tier_restore(struct obstacles *obstacles)
+{
+    obstacles->written += tier_pass_end(&obstacles->pass);
+}
+
+/* ---- putting back --------------------------------------------------------------------------- */
 
 uint64_t obstacles_restore(struct obstacles *obstacles)
 {
@@ -526,9 +530,7 @@ uint64_t obstacles_restore(struct obstacles *obstacles)
         }
     }
     for (uint32_t i = 0; i < obstacles->rules_count; i++) {
-        if (obstacles->rules[i].is_lifted) {
-            rule_restore(obstacles, &obstacles->rules[i]);
-        }
+        obstacles->written += live_rule_restore(&obstacles->rules[i]);
     }
     return obstacles->written;
 }

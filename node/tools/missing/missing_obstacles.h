@@ -29,6 +29,14 @@ void obstacles_reserved(struct obstacles *obstacles, const struct decision *deci
 /* Writes the requests that must precede this payment. An approved payment may wait again. */
 bool obstacles_lift(struct obstacles *obstacles, const struct payment *payment);
 
+/*
+ * Call these before and after you write a lost command that is not a payment, and that was noted.
+ * They let it give an account a tier that no rule of the cluster names.
+ */
+void obstacles_tier_lift(struct obstacles *obstacles, const struct decision *decision,
+                         const struct command *command);
+void obstacles_tier_restore(struct obstacles *obstacles);
+
 /* Writes the requests that put everything back. Returns how many requests this module wrote. */
 uint64_t obstacles_restore(struct obstacles *obstacles);
 

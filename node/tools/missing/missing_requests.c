@@ -21,7 +21,6 @@
 #include "node/tools/missing/missing_since.h"
 
 #include <stdio.h>
-#include <string.h>
 
 enum {
     AROUND_BYTES = 1024, /* of a request around the payments of a batch */
@@ -520,10 +519,14 @@ static void write_use(void *data, const struct decision *decision, const struct 
         posted_use(requests, decision->seq, command, false);
     } else if (command->kind == COMMAND_METADATA_ERASE) {
         erasure_use(requests, command);
-    } else if (is_decided_anew(command->kind)) {
-        change_tell(requests, decision->seq, command);
     } else {
-        command_print(requests, command);
+        obstacles_tier_lift(requests->obstacles, decision, command);
+        if (is_decided_anew(command->kind)) {
+            change_tell(requests, decision->seq, command);
+        } else {
+            command_print(requests, command);
+        }
+        obstacles_tier_restore(requests->obstacles);
     }
 }
 

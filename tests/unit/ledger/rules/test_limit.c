@@ -75,7 +75,7 @@ static void mandates_never_add_up_and_refusals_count_nowhere(void **state)
     clock_set("2040-03-01T00:00:00Z");
     EXPECT(BOT, pay("alice", "shop", 40), OK);
     refused(BOT, pay("alice", "shop", 21), "all has 0.20 EUR left, 0.21 needed");
-    assert_true(outcome.limit.is_mandate);
+    assert_int_equal(outcome.limit.kind, LIMIT_MANDATE);
 }
 
 static void a_rule_counts_each_account_alone_and_binds_all(void **state)
@@ -88,7 +88,7 @@ static void a_rule_counts_each_account_alone_and_binds_all(void **state)
     EXPECT(ADMIN, both, OK);
     refused(NOBODY, pay("bob", "cash", 1), "cap has 0.00 EUR left, 0.01 needed");
     refused(ALICE, pay("alice", "bob", 2), "cap has 0.01 EUR left, 0.02 needed");
-    assert_false(outcome.limit.is_mandate);
+    assert_int_equal(outcome.limit.kind, LIMIT_DEBIT_RULE);
     EXPECT(ADMIN, make_rule_end("cap"), OK);
     EXPECT(ALICE, pay("alice", "bob", 2), OK);
 }
