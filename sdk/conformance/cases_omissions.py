@@ -11,12 +11,13 @@ NOT_NULL = {
     "mandate.create": ({"id": "m", "holder": "u", "debit": "a", "max": 5, "per": "day"},
                        "max until"),
     "mandate.update": ({"id": "m"}, "max until"),
+    "rule.create": ({"id": "r", "debit": "a", "currency": "EUR", "max": 5, "per": "day"}, "each"),
     "rule.update": ({"id": "r"}, "max counts_forced"),
     "period.set": ({"zone": ""}, "closed_before window_seconds future_seconds date_expiries"),
 }
 # Java's other setters take a primitive, or an amount, whose null is a NullPointerException.
 JAVA_OBJECTS = ("state", "overdraft", "tier", "expires_at", "accounts", "role", "may", "until",
-                "closed_before", "conditions", "valid_until")
+                "closed_before", "conditions", "valid_until", "each")
 
 
 async def rejected(t, client, one, says):
@@ -128,8 +129,8 @@ async def a_default_that_would_allow_more_must_be_stated(t):
     for method, fields, name, advice in (
             ("user.create", {"id": t.prefix}, "role", "read, pay"),
             ("mandate.create", mandate, "max", "unlimited"),
-            ("mandate.create", mandate, "per", "day, month"),
-            ("rule.create", rule, "per", "day, month"),
+            ("mandate.create", mandate, "per", "day, week, month"),
+            ("rule.create", rule, "per", "balance"),
             ("rule.create", rule, "need", "several approvers")):
         rest = {key: one for key, one in fields.items() if key != name}
         for raw in ({}, {"raw": True}):

@@ -223,6 +223,34 @@ async def wrappers_return_only_what_is_posted(t):
     await t.ledger.ask("rule.end", id=t.prefix)
 
 
+@case()
+async def a_credit_rule_needs_no_debit_and_shows_its_exceptions(t):
+    client = await t.client()
+    side = {"each": "credit", "credit": t.shop, "currency": "EUR"}
+    rules = [{"id": f"{t.prefix}:balance", **side, "max": 10, "per": "balance"},
+             {"id": f"{t.prefix}:week", **side, "max": 5, "per": "week", "except": [t.bank]},
+             {"id": f"{t.prefix}:year", "debit": t.shop, "currency": "EUR", "max": 7,
+              "per": "year", "except": ["fees", "savings:*"]}]
+
+    def terms(rule):
+        return [rule.get(name) for name in ("id", "each", "per", "except")] + [
+            rule.get("debit", "*")]
+    for rule in rules:
+        assert terms(value(await client.one(call("rule.create", rule)))) == terms(rule)
+    value(await client.one(t.pay(amount=6)))
+    refusal = failed(await client.one(t.pay(amount=5)), "Refused", "limit_exceeded")
+    assert refusal["data"]["rule"] == rules[0]["id"], refusal
+    listed = value(await client.iterate(call("rule.list", {"account": t.shop})))
+    listed = [one for one in listed if one["id"].startswith(t.prefix)]
+    assert list(map(terms, listed)) == list(map(terms, rules)), listed
+    assert [one["available"] for one in listed] == [4, 5, 7], listed
+    sideless = {name: one for name, one in rules[0].items() if name != "each"}
+    failed(await client.one(call("rule.create", {**sideless, "id": t.prefix, "per": "day"})),
+           "Refused", "missing_field", says="debit")
+    for rule in rules:
+        await t.ledger.ask("rule.end", id=rule["id"])
+
+
 @case(quick=True)
 async def lists_go_on_after_empty_pages(t):
     async def empty(request, _forward):

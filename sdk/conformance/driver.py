@@ -25,7 +25,7 @@ clients, tagged, retries, warnings = {}, {}, [], []
 
 
 def spelled(name):
-    return name + "_" * (name in ("from", "raise"))
+    return name + "_" * (name in ("from", "raise", "except"))
 
 
 def revive(value):

@@ -178,16 +178,17 @@ def python_types() -> Iterator[str]:
         parts = [[one for one in members(schema) if one[2] == required] for required in (1, 0)]
         heads = [f"_{name}(TypedDict)", f"{name}(_{name}, total=False)"] if all(parts) else [
             f"{name}(TypedDict)", f"{name}(TypedDict, total=False)"]
+        given = schema.get("additionalProperties") is False
         if reserved := [one for one in parts[1] if keyword.iskeyword(one[0])]:
             # A class body cannot name a keyword, so such members get a base class of their own.
             parts[1] = [one for one in parts[1] if one not in reserved]
-            kinds = json.dumps({one[0]: spell(one[1], True, True) for one in reserved})
-            yield f'\n\n_{name}Words = TypedDict("_{name}Words", {kinds}, total=False)\n'
+            kinds = json.dumps({one[0]: spell(one[1], True, given) for one in reserved})
+            yield "\n\n" + fill(f'_{name}Words = TypedDict("_{name}Words", {kinds}, total=False)')
             heads[1] = heads[1].replace(", total", f", _{name}Words, total")
         for head, part in zip(heads, parts):
             yield f"\n\nclass {head}:\n" if part else ""
             for field, member, _, text in part:
-                kind = spell(member, True, schema.get("additionalProperties") is False)
+                kind = spell(member, True, given)
                 yield fill(f"#: {text}", "    ", "#: ") if text else ""
                 yield python_line(f"{field}: {kind}", "    ")
 

@@ -47,7 +47,8 @@ REMOVED = {"refund": "refund_amount or refund_all", "capture": "capture_amount o
 # The libraries require these fields even of a node that has a default for them.
 ADVICE = {"role": "pass read, pay, operate or admin",
           "max": "pass a limit, or for a mandate unlimited",
-          "per": "pass day, month or total for a sum, or payment for each payment alone",
+          "per": "pass day, week, month, year or total for a sum, payment for each alone, "
+                 "or balance",
           "need": "with several approvers, pass the number of approvals"}
 # A second execution of these can undo another caller's change, unless if_seq prevents that.
 UPDATES = sorted([*(name for name in METHODS if name.endswith((".update", ".set"))),
@@ -94,6 +95,8 @@ def parameters(name: str) -> Schema:
         fields["max"] = {**fields["max"], **SCHEMAS["Overdraft"], "x-unlimited": True,
                          "description": "spending limit, with currency and per; or unlimited"}
         del fields["max"]["$ref"]
+        fields["per"] = {**fields["per"],
+                         "enum": [one for one in fields["per"]["enum"] if one != "balance"]}
     return {"properties": fields, "required": required, "additionalProperties": False}
 
 
@@ -110,7 +113,9 @@ def members(schema: Schema) -> Iterator[tuple[str, Schema, bool, str]]:
         text = member.get("description", "")
         # Programs that never pass effective_before rely on the types that these members have had.
         typed = text.endswith("omitted with effective_before")
-        yield name, member, typed or name in schema.get("required", []), text
+        # The rule.created events of nodes before 0.7.0 have no member each.
+        required = name in schema.get("required", []) and name != "each"
+        yield name, member, typed or required, text
 
 
 def named_schemas(ended: bool = True) -> dict[str, Schema]:

@@ -7,7 +7,8 @@ EVENTS = [one["$ref"].split("/")[-1] for one in SCHEMAS["Event"]["oneOf"]]
 # More constants, for plain strings: the method and the parameter that list their values.
 CHOICES = {"AccountState": ("account.update", "state"), "NormalSide": ("account.open", "normal"),
            "UserRole": ("user.create", "role"), "UserPermission": ("user.create", "may"),
-           "LimitPeriod": ("rule.create", "per"), "BatchMode": ("payment.batch", "mode")}
+           "LimitPeriod": ("rule.create", "per"), "RuleSide": ("rule.create", "each"),
+           "BatchMode": ("payment.batch", "mode")}
 # The fields that decide what kind of payment a request is, and how much it moves.
 DECISIVE = "hold_seconds refund capture release raise lower amount amounts keep".split()
 OBJECTS = {
@@ -36,7 +37,7 @@ OBJECTS = {
     "Problem": "a health problem of the cluster or a node",
     "RecentErrors": "a summary of a node's recent errors",
     "RpcError": "an error as a node reports it",
-    "Rule": "a spending limit on accounts, above which payments are refused or need approval",
+    "Rule": "a limit on what accounts pay, receive or hold",
     "Simulated": "what one payment of a simulation would do",
     "SimulatedItem": "one payment of a simulation, whose id is optional",
     "StatementLine": "one line of an account's statement",

@@ -274,6 +274,15 @@ const (
 	LimitPeriodDay     = "day"
 	LimitPeriodMonth   = "month"
 	LimitPeriodTotal   = "total"
+	LimitPeriodWeek    = "week"
+	LimitPeriodYear    = "year"
+	LimitPeriodBalance = "balance"
+)
+
+// The values of Each, as in rule.create.
+const (
+	RuleSideDebit  = "debit"
+	RuleSideCredit = "credit"
 )
 
 // The values of Mode, as in payment.batch.
@@ -313,6 +322,7 @@ var notNull = map[string][]string{
 	"user.update":    {"role", "accounts", "frozen", "rate", "may"},
 	"key.create":     {"until"},
 	"mandate.create": {"max", "until"},
+	"rule.create":    {"each"},
 	"period.set":     {"closed_before", "window_seconds", "future_seconds", "date_expiries"},
 	"mandate.update": {"max", "until"},
 	"rule.update":    {"max", "counts_forced"},
@@ -324,7 +334,7 @@ var notNull = map[string][]string{
 var advice = map[string]string{
 	"role": "pass read, pay, operate or admin",
 	"max":  "pass a limit, or for a mandate unlimited",
-	"per":  "pass day, month or total for a sum, or payment for each payment alone",
+	"per":  "pass day, week, month, year or total for a sum, payment for each alone, or balance",
 	"need": "with several approvers, pass the number of approvals",
 }
 
@@ -424,7 +434,7 @@ type Event struct {
 	Debit  string  `json:"debit,omitempty"`
 	Credit string  `json:"credit,omitempty"`
 	Max    *Amount `json:"max,omitempty"`
-	// Per: one of payment, day, month, total
+	// Per: one of payment, day, month, total, week, year, balance
 	Per string `json:"per,omitempty"`
 	// Restores: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
@@ -442,6 +452,11 @@ type Event struct {
 	CountsForced bool `json:"counts_forced,omitempty"`
 	// CountsAllTiers: with tier: count payments in every tier, and refuse only in this one
 	CountsAllTiers bool `json:"counts_all_tiers,omitempty"`
+	// Each: the side whose accounts each have the limit, and whose tier selects the rule; default debit;
+	// one of debit, credit
+	Each string `json:"each,omitempty"`
+	// Except: ignore the legs whose other side is one of these accounts
+	Except []string `json:"except,omitempty"`
 	// Record: seq of the event whose metadata is erased
 	Record int64 `json:"record,omitempty"`
 	// RecordTime: time of that event
@@ -1058,7 +1073,7 @@ type Mandate struct {
 	Currency string `json:"currency,omitempty"`
 	// Max: the spending limit
 	Max *Amount `json:"max,omitempty"`
-	// Per: the period that max applies to; one of payment, day, month, total
+	// Per: the period that max applies to; one of payment, day, month, total, week, year, balance
 	Per string `json:"per,omitempty"`
 	// Restores: true: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
@@ -1080,7 +1095,7 @@ type Mandate struct {
 	ChangedSeq int64 `json:"changed_seq,omitempty"`
 }
 
-// Rule is a spending limit on accounts, above which payments are refused or need approval.
+// Rule is a limit on what accounts pay, receive or hold.
 type Rule struct {
 	// ID: id of the rule
 	ID string `json:"id"`
@@ -1090,9 +1105,9 @@ type Rule struct {
 	Credit string `json:"credit"`
 	// Currency: the currency that it applies to
 	Currency string `json:"currency"`
-	// Max: the spending limit
+	// Max: the limit
 	Max *Amount `json:"max"`
-	// Per: the period that max applies to; one of payment, day, month, total
+	// Per: the period that max applies to; one of payment, day, month, total, week, year, balance
 	Per string `json:"per"`
 	// Approvers: users who can approve payments above max
 	Approvers []string `json:"approvers,omitempty"`
@@ -1122,6 +1137,10 @@ type Rule struct {
 	CountsForced bool `json:"counts_forced,omitempty"`
 	// CountsAllTiers: true: it counts payments in every tier, and refuses only in its own
 	CountsAllTiers bool `json:"counts_all_tiers,omitempty"`
+	// Each: the side whose accounts each have the limit; omitted: debit; one of debit, credit
+	Each string `json:"each,omitempty"`
+	// Except: it ignores the legs whose other side is one of these accounts
+	Except []string `json:"except,omitempty"`
 }
 
 // Payment is a recorded payment of any kind, with its current status.
@@ -1691,7 +1710,7 @@ type MandateCreateResult struct {
 	Currency string `json:"currency,omitempty"`
 	// Max: the spending limit
 	Max *Amount `json:"max,omitempty"`
-	// Per: the period that max applies to; one of payment, day, month, total
+	// Per: the period that max applies to; one of payment, day, month, total, week, year, balance
 	Per string `json:"per,omitempty"`
 	// Restores: true: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
@@ -1735,7 +1754,7 @@ type MandateEndResult struct {
 	Currency string `json:"currency,omitempty"`
 	// Max: the spending limit
 	Max *Amount `json:"max,omitempty"`
-	// Per: the period that max applies to; one of payment, day, month, total
+	// Per: the period that max applies to; one of payment, day, month, total, week, year, balance
 	Per string `json:"per,omitempty"`
 	// Restores: true: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
@@ -1776,9 +1795,9 @@ type RuleCreateResult struct {
 	Credit string `json:"credit"`
 	// Currency: the currency that it applies to
 	Currency string `json:"currency"`
-	// Max: the spending limit
+	// Max: the limit
 	Max *Amount `json:"max"`
-	// Per: the period that max applies to; one of payment, day, month, total
+	// Per: the period that max applies to; one of payment, day, month, total, week, year, balance
 	Per string `json:"per"`
 	// Approvers: users who can approve payments above max
 	Approvers []string `json:"approvers,omitempty"`
@@ -1808,6 +1827,10 @@ type RuleCreateResult struct {
 	CountsForced bool `json:"counts_forced,omitempty"`
 	// CountsAllTiers: true: it counts payments in every tier, and refuses only in its own
 	CountsAllTiers bool `json:"counts_all_tiers,omitempty"`
+	// Each: the side whose accounts each have the limit; omitted: debit; one of debit, credit
+	Each string `json:"each,omitempty"`
+	// Except: it ignores the legs whose other side is one of these accounts
+	Except []string `json:"except,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1828,9 +1851,9 @@ type RuleEndResult struct {
 	Credit string `json:"credit"`
 	// Currency: the currency that it applies to
 	Currency string `json:"currency"`
-	// Max: the spending limit
+	// Max: the limit
 	Max *Amount `json:"max"`
-	// Per: the period that max applies to; one of payment, day, month, total
+	// Per: the period that max applies to; one of payment, day, month, total, week, year, balance
 	Per string `json:"per"`
 	// Approvers: users who can approve payments above max
 	Approvers []string `json:"approvers,omitempty"`
@@ -1860,6 +1883,10 @@ type RuleEndResult struct {
 	CountsForced bool `json:"counts_forced,omitempty"`
 	// CountsAllTiers: true: it counts payments in every tier, and refuses only in its own
 	CountsAllTiers bool `json:"counts_all_tiers,omitempty"`
+	// Each: the side whose accounts each have the limit; omitted: debit; one of debit, credit
+	Each string `json:"each,omitempty"`
+	// Except: it ignores the legs whose other side is one of these accounts
+	Except []string `json:"except,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -1930,7 +1957,7 @@ type MandateUpdateResult struct {
 	Currency string `json:"currency,omitempty"`
 	// Max: the spending limit
 	Max *Amount `json:"max,omitempty"`
-	// Per: the period that max applies to; one of payment, day, month, total
+	// Per: the period that max applies to; one of payment, day, month, total, week, year, balance
 	Per string `json:"per,omitempty"`
 	// Restores: true: what a hold releases returns to the period that counted it
 	Restores bool `json:"restores,omitempty"`
@@ -1971,9 +1998,9 @@ type RuleUpdateResult struct {
 	Credit string `json:"credit"`
 	// Currency: the currency that it applies to
 	Currency string `json:"currency"`
-	// Max: the spending limit
+	// Max: the limit
 	Max *Amount `json:"max"`
-	// Per: the period that max applies to; one of payment, day, month, total
+	// Per: the period that max applies to; one of payment, day, month, total, week, year, balance
 	Per string `json:"per"`
 	// Approvers: users who can approve payments above max
 	Approvers []string `json:"approvers,omitempty"`
@@ -2003,6 +2030,10 @@ type RuleUpdateResult struct {
 	CountsForced bool `json:"counts_forced,omitempty"`
 	// CountsAllTiers: true: it counts payments in every tier, and refuses only in its own
 	CountsAllTiers bool `json:"counts_all_tiers,omitempty"`
+	// Each: the side whose accounts each have the limit; omitted: debit; one of debit, credit
+	Each string `json:"each,omitempty"`
+	// Except: it ignores the legs whose other side is one of these accounts
+	Except []string `json:"except,omitempty"`
 	// Seq: sequence number
 	Seq int64 `json:"seq"`
 	// Term: Raft term
@@ -2865,8 +2896,8 @@ type MandateCreateParams struct {
 	Currency string `json:"currency,omitempty"`
 	// Max: spending limit, with currency and per; or unlimited
 	Max *Amount `json:"max,omitempty"`
-	// Per: required with max: the period that it applies to; days and months are in UTC; one of payment,
-	// day, month, total
+	// Per: required with max: the period that it applies to, in UTC; not balance; one of payment, day,
+	// month, total, week, year
 	Per string `json:"per,omitempty"`
 	// Until: when the mandate expires
 	Until time.Time `json:"until,omitempty"`
@@ -2902,15 +2933,16 @@ type MandateEndParams struct {
 type RuleCreateParams struct {
 	// ID: id of the new rule
 	ID string `json:"id"`
-	// Debit: accounts to limit, each counted separately
-	Debit string `json:"debit"`
 	// Currency: limit only payments in this currency
 	Currency string `json:"currency"`
-	// Max: the spending limit
+	// Max: the limit
 	Max *Amount `json:"max"`
-	// Per: the period that max applies to; days and months are in UTC; one of payment, day, month, total
+	// Per: the period that max applies to, in UTC; balance needs each credit; one of payment, day, month,
+	// total, week, year, balance
 	Per string `json:"per"`
-	// Credit: limit only payments to these accounts; default: all
+	// Debit: accounts to limit, each counted separately; optional with each credit: their payers
+	Debit string `json:"debit,omitempty"`
+	// Credit: limit only payments to these accounts; default: all; required with each credit
 	Credit string `json:"credit,omitempty"`
 	// Approvers: users who can approve payments above max, which are otherwise refused
 	Approvers []string `json:"approvers,omitempty"`
@@ -2930,6 +2962,11 @@ type RuleCreateParams struct {
 	CountsForced *bool `json:"counts_forced,omitempty"`
 	// CountsAllTiers: with tier: count payments in every tier, and refuse only in this one
 	CountsAllTiers bool `json:"counts_all_tiers,omitempty"`
+	// Each: the side whose accounts each have the limit, and whose tier selects the rule; default debit;
+	// one of debit, credit
+	Each string `json:"each,omitempty"`
+	// Except: ignore the legs whose other side is one of these accounts
+	Except []string `json:"except,omitempty"`
 }
 
 // MarshalJSON omits zero times and nil slices and maps, but not empty ones.
@@ -2942,7 +2979,8 @@ func (p RuleCreateParams) wire() any {
 	return struct {
 		plain
 		Approvers any `json:"approvers,omitempty"`
-	}{plain(p), unlessZero(p.Approvers)}
+		Except    any `json:"except,omitempty"`
+	}{plain(p), unlessZero(p.Approvers), unlessZero(p.Except)}
 }
 
 // RuleEndParams has the parameters of rule.end. Ends a rule permanently; safe to retry.

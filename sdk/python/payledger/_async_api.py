@@ -597,7 +597,7 @@ class MandateMethods:
         credit: str | None = None,
         currency: str | None = None,
         max: int | Literal["unlimited"],
-        per: Literal["payment", "day", "month", "total"] | None = None,
+        per: Literal["payment", "day", "month", "total", "week", "year"] | None = None,
         until: str | datetime = OMITTED,
         restores: bool | None = None,
         restores_unapproved: bool | None = None,
@@ -612,7 +612,7 @@ class MandateMethods:
             credit: accounts to pay to; default: all credit-normal accounts
             currency: allow only this currency
             max: spending limit, with currency and per; or unlimited
-            per: required with max: the period that it applies to; days and months are in UTC
+            per: required with max: the period that it applies to, in UTC; not balance
             until: when the mandate expires
             restores: what a hold releases returns to the period that counted it
             restores_unapproved: a pending payment that ends unpaid returns to the period that
@@ -1023,10 +1023,10 @@ class RuleMethods:
     def create(
         self, *,
         id: str,
-        debit: str,
         currency: str,
         max: int,
-        per: Literal["payment", "day", "month", "total"],
+        per: Literal["payment", "day", "month", "total", "week", "year", "balance"],
+        debit: str | None = None,
         credit: str | None = None,
         approvers: Sequence[str] | None = None,
         need: int | None = None,
@@ -1037,17 +1037,20 @@ class RuleMethods:
         restores_unapproved: bool | None = None,
         counts_forced: bool | None = None,
         counts_all_tiers: bool | None = None,
+        each: Literal["debit", "credit"] = OMITTED,
+        except_: Sequence[str] | None = None,
         timeout: float | None = None,
     ) -> Coroutine[Any, Any, t.RuleCreateResult]:
         """Sets a spending limit or approval requirement on accounts; safe to retry.
 
         Args:
             id: id of the new rule
-            debit: accounts to limit, each counted separately
             currency: limit only payments in this currency
-            max: the spending limit
-            per: the period that max applies to; days and months are in UTC
-            credit: limit only payments to these accounts; default: all
+            max: the limit
+            per: the period that max applies to, in UTC; balance needs each credit
+            debit: accounts to limit, each counted separately; optional with each credit: their
+                payers
+            credit: limit only payments to these accounts; default: all; required with each credit
             approvers: users who can approve payments above max, which are otherwise refused
             need: number of approvals; required with several approvers
             within_seconds: seconds allowed for approval; default 86400
@@ -1058,14 +1061,18 @@ class RuleMethods:
                 counted it
             counts_forced: count forced payments and captures, but never refuse or delay them
             counts_all_tiers: with tier: count payments in every tier, and refuse only in this one
+            each: the side whose accounts each have the limit, and whose tier selects the rule;
+                default debit
+            except_: ignore the legs whose other side is one of these accounts
         """
         fields = present(
-            ["id", "debit", "currency", "max", "per"], [],
-            {"id": id, "debit": debit, "currency": currency, "max": max, "per": per,
+            ["id", "currency", "max", "per"], ["each"],
+            {"id": id, "currency": currency, "max": max, "per": per, "debit": debit,
              "credit": credit, "approvers": approvers, "need": need,
              "within_seconds": within_seconds, "restores": restores, "exempt_forced": exempt_forced,
              "tier": tier, "restores_unapproved": restores_unapproved,
-             "counts_forced": counts_forced, "counts_all_tiers": counts_all_tiers})
+             "counts_forced": counts_forced, "counts_all_tiers": counts_all_tiers, "each": each,
+             "except": except_})
         result: Coroutine[Any, Any, t.RuleCreateResult]
         result = self._client._call("rule.create", fields, timeout)
         return result

@@ -25,6 +25,7 @@ NOT_NULL = {
     'user.update': ['role', 'accounts', 'frozen', 'rate', 'may'],
     'key.create': ['until'],
     'mandate.create': ['max', 'until'],
+    'rule.create': ['each'],
     'period.set': ['closed_before', 'window_seconds', 'future_seconds', 'date_expiries'],
     'mandate.update': ['max', 'until'],
     'rule.update': ['max', 'counts_forced'],
@@ -35,7 +36,7 @@ NOT_NULL = {
 ADVICE = {
     'role': 'pass read, pay, operate or admin',
     'max': 'pass a limit, or for a mandate unlimited',
-    'per': 'pass day, month or total for a sum, or payment for each payment alone',
+    'per': 'pass day, week, month, year or total for a sum, payment for each alone, or balance',
     'need': 'with several approvers, pass the number of approvals',
 }
 REMOVED = {

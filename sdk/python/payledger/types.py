@@ -614,7 +614,7 @@ class Mandate(_Mandate, total=False):
     #: the spending limit
     max: int
     #: the period that max applies to
-    per: Literal["payment", "day", "month", "total"]
+    per: Literal["payment", "day", "month", "total", "week", "year", "balance"]
     #: true: what a hold releases returns to the period that counted it
     restores: bool
     #: true: a pending payment that ends unpaid returns to the period that counted it
@@ -623,6 +623,9 @@ class Mandate(_Mandate, total=False):
     giver: str
     #: seq of its latest update, or of its creation
     changed_seq: int
+
+
+_RuleWords = TypedDict("_RuleWords", {"except": "List[str]"}, total=False)
 
 
 class _Rule(TypedDict):
@@ -634,17 +637,17 @@ class _Rule(TypedDict):
     credit: str
     #: the currency that it applies to
     currency: str
-    #: the spending limit
+    #: the limit
     max: int
     #: the period that max applies to
-    per: Literal["payment", "day", "month", "total"]
+    per: Literal["payment", "day", "month", "total", "week", "year", "balance"]
     #: true: it is no longer active
     ended: bool
     #: seq of its creation
     created_seq: int
 
 
-class Rule(_Rule, total=False):
+class Rule(_Rule, _RuleWords, total=False):
     #: users who can approve payments above max
     approvers: List[str]
     #: number of approvals required
@@ -669,6 +672,8 @@ class Rule(_Rule, total=False):
     counts_forced: bool
     #: true: it counts payments in every tier, and refuses only in its own
     counts_all_tiers: bool
+    #: the side whose accounts each have the limit; omitted: debit
+    each: Literal["debit", "credit"]
 
 
 class _Payment(TypedDict):
@@ -1186,8 +1191,8 @@ class _MandateCreatedEvent(TypedDict):
     holder: str
     #: accounts to pay from: an id, or a pattern such as customer:*
     debit: str
-    #: required with max: the period that it applies to; days and months are in UTC
-    per: Literal["payment", "day", "month", "total"]
+    #: required with max: the period that it applies to, in UTC; not balance
+    per: Literal["payment", "day", "month", "total", "week", "year", "balance"]
     #: sequence number
     seq: int
     #: Raft term
@@ -1233,6 +1238,9 @@ class MandateEndedEvent(_MandateEndedEvent, total=False):
     by: str
 
 
+_RuleCreatedEventWords = TypedDict("_RuleCreatedEventWords", {"except": "List[str]"}, total=False)
+
+
 class _RuleCreatedEvent(TypedDict):
     #: continues after this event
     cursor: str
@@ -1240,14 +1248,14 @@ class _RuleCreatedEvent(TypedDict):
     type: Literal["rule.created"]
     #: id of the new rule
     id: str
-    #: accounts to limit, each counted separately
+    #: accounts to limit, each counted separately; optional with each credit: their payers
     debit: str
     #: limit only payments in this currency
     currency: str
-    #: the spending limit
+    #: the limit
     max: int
-    #: the period that max applies to; days and months are in UTC
-    per: Literal["payment", "day", "month", "total"]
+    #: the period that max applies to, in UTC; balance needs each credit
+    per: Literal["payment", "day", "month", "total", "week", "year", "balance"]
     #: sequence number
     seq: int
     #: Raft term
@@ -1256,8 +1264,8 @@ class _RuleCreatedEvent(TypedDict):
     time: str
 
 
-class RuleCreatedEvent(_RuleCreatedEvent, total=False):
-    #: limit only payments to these accounts; default: all
+class RuleCreatedEvent(_RuleCreatedEvent, _RuleCreatedEventWords, total=False):
+    #: limit only payments to these accounts; default: all; required with each credit
     credit: str
     #: users who can approve payments above max, which are otherwise refused
     approvers: List[str]
@@ -1277,6 +1285,8 @@ class RuleCreatedEvent(_RuleCreatedEvent, total=False):
     counts_forced: bool
     #: with tier: count payments in every tier, and refuse only in this one
     counts_all_tiers: bool
+    #: the side whose accounts each have the limit, and whose tier selects the rule; default debit
+    each: Literal["debit", "credit"]
     #: the user who sent the request
     by: str
 
@@ -1798,7 +1808,7 @@ class MandateCreateResult(_MandateCreateResult, total=False):
     #: the spending limit
     max: int
     #: the period that max applies to
-    per: Literal["payment", "day", "month", "total"]
+    per: Literal["payment", "day", "month", "total", "week", "year", "balance"]
     #: true: what a hold releases returns to the period that counted it
     restores: bool
     #: true: a pending payment that ends unpaid returns to the period that counted it
@@ -1844,7 +1854,7 @@ class MandateEndResult(_MandateEndResult, total=False):
     #: the spending limit
     max: int
     #: the period that max applies to
-    per: Literal["payment", "day", "month", "total"]
+    per: Literal["payment", "day", "month", "total", "week", "year", "balance"]
     #: true: what a hold releases returns to the period that counted it
     restores: bool
     #: true: a pending payment that ends unpaid returns to the period that counted it
@@ -1853,6 +1863,9 @@ class MandateEndResult(_MandateEndResult, total=False):
     giver: str
     #: seq of its latest update, or of its creation
     changed_seq: int
+
+
+_RuleCreateResultWords = TypedDict("_RuleCreateResultWords", {"except": "List[str]"}, total=False)
 
 
 class _RuleCreateResult(TypedDict):
@@ -1864,10 +1877,10 @@ class _RuleCreateResult(TypedDict):
     credit: str
     #: the currency that it applies to
     currency: str
-    #: the spending limit
+    #: the limit
     max: int
     #: the period that max applies to
-    per: Literal["payment", "day", "month", "total"]
+    per: Literal["payment", "day", "month", "total", "week", "year", "balance"]
     #: true: it is no longer active
     ended: bool
     #: seq of its creation
@@ -1882,7 +1895,7 @@ class _RuleCreateResult(TypedDict):
     replayed: bool
 
 
-class RuleCreateResult(_RuleCreateResult, total=False):
+class RuleCreateResult(_RuleCreateResult, _RuleCreateResultWords, total=False):
     #: users who can approve payments above max
     approvers: List[str]
     #: number of approvals required
@@ -1907,6 +1920,11 @@ class RuleCreateResult(_RuleCreateResult, total=False):
     counts_forced: bool
     #: true: it counts payments in every tier, and refuses only in its own
     counts_all_tiers: bool
+    #: the side whose accounts each have the limit; omitted: debit
+    each: Literal["debit", "credit"]
+
+
+_RuleEndResultWords = TypedDict("_RuleEndResultWords", {"except": "List[str]"}, total=False)
 
 
 class _RuleEndResult(TypedDict):
@@ -1918,10 +1936,10 @@ class _RuleEndResult(TypedDict):
     credit: str
     #: the currency that it applies to
     currency: str
-    #: the spending limit
+    #: the limit
     max: int
     #: the period that max applies to
-    per: Literal["payment", "day", "month", "total"]
+    per: Literal["payment", "day", "month", "total", "week", "year", "balance"]
     #: true: it is no longer active
     ended: bool
     #: seq of its creation
@@ -1936,7 +1954,7 @@ class _RuleEndResult(TypedDict):
     replayed: bool
 
 
-class RuleEndResult(_RuleEndResult, total=False):
+class RuleEndResult(_RuleEndResult, _RuleEndResultWords, total=False):
     #: users who can approve payments above max
     approvers: List[str]
     #: number of approvals required
@@ -1961,6 +1979,8 @@ class RuleEndResult(_RuleEndResult, total=False):
     counts_forced: bool
     #: true: it counts payments in every tier, and refuses only in its own
     counts_all_tiers: bool
+    #: the side whose accounts each have the limit; omitted: debit
+    each: Literal["debit", "credit"]
 
 
 class MetadataEraseResult(TypedDict):
@@ -2041,7 +2061,7 @@ class MandateUpdateResult(_MandateUpdateResult, total=False):
     #: the spending limit
     max: int
     #: the period that max applies to
-    per: Literal["payment", "day", "month", "total"]
+    per: Literal["payment", "day", "month", "total", "week", "year", "balance"]
     #: true: what a hold releases returns to the period that counted it
     restores: bool
     #: true: a pending payment that ends unpaid returns to the period that counted it
@@ -2050,6 +2070,9 @@ class MandateUpdateResult(_MandateUpdateResult, total=False):
     giver: str
     #: seq of its latest update, or of its creation
     changed_seq: int
+
+
+_RuleUpdateResultWords = TypedDict("_RuleUpdateResultWords", {"except": "List[str]"}, total=False)
 
 
 class _RuleUpdateResult(TypedDict):
@@ -2061,10 +2084,10 @@ class _RuleUpdateResult(TypedDict):
     credit: str
     #: the currency that it applies to
     currency: str
-    #: the spending limit
+    #: the limit
     max: int
     #: the period that max applies to
-    per: Literal["payment", "day", "month", "total"]
+    per: Literal["payment", "day", "month", "total", "week", "year", "balance"]
     #: true: it is no longer active
     ended: bool
     #: seq of its creation
@@ -2079,7 +2102,7 @@ class _RuleUpdateResult(TypedDict):
     replayed: bool
 
 
-class RuleUpdateResult(_RuleUpdateResult, total=False):
+class RuleUpdateResult(_RuleUpdateResult, _RuleUpdateResultWords, total=False):
     #: users who can approve payments above max
     approvers: List[str]
     #: number of approvals required
@@ -2104,6 +2127,8 @@ class RuleUpdateResult(_RuleUpdateResult, total=False):
     counts_forced: bool
     #: true: it counts payments in every tier, and refuses only in its own
     counts_all_tiers: bool
+    #: the side whose accounts each have the limit; omitted: debit
+    each: Literal["debit", "credit"]
 
 
 class CurrencyListResult(TypedDict):

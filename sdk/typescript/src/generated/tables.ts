@@ -21,16 +21,16 @@ export const UPDATES = new Set([
 export const PARAMETER_NAMES = new Set([
   'account', 'accounts', 'advance_to', 'all_captures', 'amount', 'amounts', 'approvers', 'at',
   'before', 'capture', 'closed', 'closed_before', 'code', 'conditions', 'counts_all_tiers',
-  'counts_forced', 'credit', 'currency', 'cursor', 'date_expiries', 'debit', 'effective_at',
-  'effective_before', 'effective_from', 'entries', 'exempt_forced', 'expires_at', 'expires_to',
-  'final', 'fingerprint', 'force', 'from', 'frozen', 'future_seconds', 'hold_seconds', 'holder',
-  'id', 'if_seq', 'items', 'keep', 'legs', 'limit', 'lower', 'main', 'max', 'may', 'metadata',
-  'min', 'min_seq', 'mode', 'need', 'node', 'nodes', 'normal', 'number', 'order', 'original',
-  'overdraft', 'party', 'pays', 'per', 'prefix', 'raise', 'rate', 'record', 'record_time',
-  'reference', 'reference_prefix', 'refund', 'release', 'restores', 'restores_unapproved',
-  'results', 'role', 'scale', 'set', 'stale', 'state', 'status', 'tier', 'to', 'total', 'types',
-  'until', 'up_to', 'use_expiring', 'user', 'valid_until', 'wait', 'window_seconds',
-  'with_expiring', 'with_metadata', 'within_seconds', 'without_accounts', 'zone'
+  'counts_forced', 'credit', 'currency', 'cursor', 'date_expiries', 'debit', 'each', 'effective_at',
+  'effective_before', 'effective_from', 'entries', 'except', 'exempt_forced', 'expires_at',
+  'expires_to', 'final', 'fingerprint', 'force', 'from', 'frozen', 'future_seconds', 'hold_seconds',
+  'holder', 'id', 'if_seq', 'items', 'keep', 'legs', 'limit', 'lower', 'main', 'max', 'may',
+  'metadata', 'min', 'min_seq', 'mode', 'need', 'node', 'nodes', 'normal', 'number', 'order',
+  'original', 'overdraft', 'party', 'pays', 'per', 'prefix', 'raise', 'rate', 'record',
+  'record_time', 'reference', 'reference_prefix', 'refund', 'release', 'restores',
+  'restores_unapproved', 'results', 'role', 'scale', 'set', 'stale', 'state', 'status', 'tier',
+  'to', 'total', 'types', 'until', 'up_to', 'use_expiring', 'user', 'valid_until', 'wait',
+  'window_seconds', 'with_expiring', 'with_metadata', 'within_seconds', 'without_accounts', 'zone'
 ])
 export const NOT_NULL: Record<string, string[] | undefined> = {
   'payment.create': ['valid_until', 'hold_seconds', 'up_to', 'conditions', 'use_expiring'],
@@ -39,6 +39,7 @@ export const NOT_NULL: Record<string, string[] | undefined> = {
   'user.update': ['role', 'accounts', 'frozen', 'rate', 'may'],
   'key.create': ['until'],
   'mandate.create': ['max', 'until'],
+  'rule.create': ['each'],
   'period.set': ['closed_before', 'window_seconds', 'future_seconds', 'date_expiries'],
   'mandate.update': ['max', 'until'],
   'rule.update': ['max', 'counts_forced'],
@@ -49,7 +50,7 @@ export const NOT_NULL: Record<string, string[] | undefined> = {
 export const ADVICE: Record<string, string | undefined> = {
   'role': 'pass read, pay, operate or admin',
   'max': 'pass a limit, or for a mandate unlimited',
-  'per': 'pass day, month or total for a sum, or payment for each payment alone',
+  'per': 'pass day, week, month, year or total for a sum, payment for each alone, or balance',
   'need': 'with several approvers, pass the number of approvals',
 }
 export const REMOVED: Record<string, string | undefined> = {

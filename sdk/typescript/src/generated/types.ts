@@ -549,7 +549,7 @@ export interface Mandate {
   /** the spending limit */
   max?: bigint
   /** the period that max applies to */
-  per?: 'payment' | 'day' | 'month' | 'total'
+  per?: 'payment' | 'day' | 'month' | 'total' | 'week' | 'year' | 'balance'
   /** true: what a hold releases returns to the period that counted it */
   restores?: boolean
   /** true: a pending payment that ends unpaid returns to the period that counted it */
@@ -579,10 +579,10 @@ export interface Rule {
   credit: string
   /** the currency that it applies to */
   currency: string
-  /** the spending limit */
+  /** the limit */
   max: bigint
   /** the period that max applies to */
-  per: 'payment' | 'day' | 'month' | 'total'
+  per: 'payment' | 'day' | 'month' | 'total' | 'week' | 'year' | 'balance'
   /** users who can approve payments above max */
   approvers?: string[]
   /** number of approvals required */
@@ -611,6 +611,10 @@ export interface Rule {
   counts_forced?: boolean
   /** true: it counts payments in every tier, and refuses only in its own */
   counts_all_tiers?: boolean
+  /** the side whose accounts each have the limit; omitted: debit */
+  each?: 'debit' | 'credit'
+  /** it ignores the legs whose other side is one of these accounts */
+  except?: string[]
 }
 
 export interface Payment {
@@ -1093,8 +1097,8 @@ export interface MandateCreatedEvent {
   currency?: string
   /** spending limit; requires currency; default: no limit */
   max?: bigint
-  /** required with max: the period that it applies to; days and months are in UTC */
-  per: 'payment' | 'day' | 'month' | 'total'
+  /** required with max: the period that it applies to, in UTC; not balance */
+  per: 'payment' | 'day' | 'month' | 'total' | 'week' | 'year' | 'balance'
   /** when the mandate expires */
   until?: string
   /** what a hold releases returns to the period that counted it */
@@ -1135,16 +1139,16 @@ export interface RuleCreatedEvent {
   type: 'rule.created'
   /** id of the new rule */
   id: string
-  /** accounts to limit, each counted separately */
+  /** accounts to limit, each counted separately; optional with each credit: their payers */
   debit: string
   /** limit only payments in this currency */
   currency: string
-  /** the spending limit */
+  /** the limit */
   max: bigint
-  /** limit only payments to these accounts; default: all */
+  /** limit only payments to these accounts; default: all; required with each credit */
   credit?: string
-  /** the period that max applies to; days and months are in UTC */
-  per: 'payment' | 'day' | 'month' | 'total'
+  /** the period that max applies to, in UTC; balance needs each credit */
+  per: 'payment' | 'day' | 'month' | 'total' | 'week' | 'year' | 'balance'
   /** users who can approve payments above max, which are otherwise refused */
   approvers?: string[]
   /** number of approvals; required with several approvers */
@@ -1163,6 +1167,10 @@ export interface RuleCreatedEvent {
   counts_forced?: boolean
   /** with tier: count payments in every tier, and refuse only in this one */
   counts_all_tiers?: boolean
+  /** the side whose accounts each have the limit, and whose tier selects the rule; default debit */
+  each?: 'debit' | 'credit'
+  /** ignore the legs whose other side is one of these accounts */
+  except?: string[]
   /** the user who sent the request */
   by?: string
   /** sequence number */
@@ -1631,7 +1639,7 @@ export interface MandateCreateResult {
   /** the spending limit */
   max?: bigint
   /** the period that max applies to */
-  per?: 'payment' | 'day' | 'month' | 'total'
+  per?: 'payment' | 'day' | 'month' | 'total' | 'week' | 'year' | 'balance'
   /** true: what a hold releases returns to the period that counted it */
   restores?: boolean
   /** true: a pending payment that ends unpaid returns to the period that counted it */
@@ -1674,7 +1682,7 @@ export interface MandateEndResult {
   /** the spending limit */
   max?: bigint
   /** the period that max applies to */
-  per?: 'payment' | 'day' | 'month' | 'total'
+  per?: 'payment' | 'day' | 'month' | 'total' | 'week' | 'year' | 'balance'
   /** true: what a hold releases returns to the period that counted it */
   restores?: boolean
   /** true: a pending payment that ends unpaid returns to the period that counted it */
@@ -1712,10 +1720,10 @@ export interface RuleCreateResult {
   credit: string
   /** the currency that it applies to */
   currency: string
-  /** the spending limit */
+  /** the limit */
   max: bigint
   /** the period that max applies to */
-  per: 'payment' | 'day' | 'month' | 'total'
+  per: 'payment' | 'day' | 'month' | 'total' | 'week' | 'year' | 'balance'
   /** users who can approve payments above max */
   approvers?: string[]
   /** number of approvals required */
@@ -1744,6 +1752,10 @@ export interface RuleCreateResult {
   counts_forced?: boolean
   /** true: it counts payments in every tier, and refuses only in its own */
   counts_all_tiers?: boolean
+  /** the side whose accounts each have the limit; omitted: debit */
+  each?: 'debit' | 'credit'
+  /** it ignores the legs whose other side is one of these accounts */
+  except?: string[]
   /** sequence number */
   seq: number
   /** Raft term */
@@ -1763,10 +1775,10 @@ export interface RuleEndResult {
   credit: string
   /** the currency that it applies to */
   currency: string
-  /** the spending limit */
+  /** the limit */
   max: bigint
   /** the period that max applies to */
-  per: 'payment' | 'day' | 'month' | 'total'
+  per: 'payment' | 'day' | 'month' | 'total' | 'week' | 'year' | 'balance'
   /** users who can approve payments above max */
   approvers?: string[]
   /** number of approvals required */
@@ -1795,6 +1807,10 @@ export interface RuleEndResult {
   counts_forced?: boolean
   /** true: it counts payments in every tier, and refuses only in its own */
   counts_all_tiers?: boolean
+  /** the side whose accounts each have the limit; omitted: debit */
+  each?: 'debit' | 'credit'
+  /** it ignores the legs whose other side is one of these accounts */
+  except?: string[]
   /** sequence number */
   seq: number
   /** Raft term */
@@ -1859,7 +1875,7 @@ export interface MandateUpdateResult {
   /** the spending limit */
   max?: bigint
   /** the period that max applies to */
-  per?: 'payment' | 'day' | 'month' | 'total'
+  per?: 'payment' | 'day' | 'month' | 'total' | 'week' | 'year' | 'balance'
   /** true: what a hold releases returns to the period that counted it */
   restores?: boolean
   /** true: a pending payment that ends unpaid returns to the period that counted it */
@@ -1897,10 +1913,10 @@ export interface RuleUpdateResult {
   credit: string
   /** the currency that it applies to */
   currency: string
-  /** the spending limit */
+  /** the limit */
   max: bigint
   /** the period that max applies to */
-  per: 'payment' | 'day' | 'month' | 'total'
+  per: 'payment' | 'day' | 'month' | 'total' | 'week' | 'year' | 'balance'
   /** users who can approve payments above max */
   approvers?: string[]
   /** number of approvals required */
@@ -1929,6 +1945,10 @@ export interface RuleUpdateResult {
   counts_forced?: boolean
   /** true: it counts payments in every tier, and refuses only in its own */
   counts_all_tiers?: boolean
+  /** the side whose accounts each have the limit; omitted: debit */
+  each?: 'debit' | 'credit'
+  /** it ignores the legs whose other side is one of these accounts */
+  except?: string[]
   /** sequence number */
   seq: number
   /** Raft term */
@@ -2657,8 +2677,8 @@ export interface MandateCreateParams {
   currency?: string | undefined
   /** spending limit, with currency and per; or unlimited */
   max: bigint | 'unlimited'
-  /** required with max: the period that it applies to; days and months are in UTC */
-  per?: 'payment' | 'day' | 'month' | 'total' | undefined
+  /** required with max: the period that it applies to, in UTC; not balance */
+  per?: 'payment' | 'day' | 'month' | 'total' | 'week' | 'year' | undefined
   /** when the mandate expires */
   until?: string | Date
   /** what a hold releases returns to the period that counted it */
@@ -2675,15 +2695,15 @@ export interface MandateEndParams {
 export interface RuleCreateParams {
   /** id of the new rule */
   id: string
-  /** accounts to limit, each counted separately */
-  debit: string
   /** limit only payments in this currency */
   currency: string
-  /** the spending limit */
+  /** the limit */
   max: bigint
-  /** the period that max applies to; days and months are in UTC */
-  per: 'payment' | 'day' | 'month' | 'total'
-  /** limit only payments to these accounts; default: all */
+  /** the period that max applies to, in UTC; balance needs each credit */
+  per: 'payment' | 'day' | 'month' | 'total' | 'week' | 'year' | 'balance'
+  /** accounts to limit, each counted separately; optional with each credit: their payers */
+  debit?: string | undefined
+  /** limit only payments to these accounts; default: all; required with each credit */
   credit?: string | undefined
   /** users who can approve payments above max, which are otherwise refused */
   approvers?: readonly string[] | undefined
@@ -2703,6 +2723,10 @@ export interface RuleCreateParams {
   counts_forced?: boolean | undefined
   /** with tier: count payments in every tier, and refuse only in this one */
   counts_all_tiers?: boolean | undefined
+  /** the side whose accounts each have the limit, and whose tier selects the rule; default debit */
+  each?: 'debit' | 'credit'
+  /** ignore the legs whose other side is one of these accounts */
+  except?: readonly string[] | undefined
 }
 
 export interface RuleEndParams {

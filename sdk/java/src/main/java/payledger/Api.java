@@ -144,6 +144,7 @@ public abstract class Api {
       Map.entry("user.update", List.of("role", "accounts", "frozen", "rate", "may")),
       Map.entry("key.create", List.of("until")),
       Map.entry("mandate.create", List.of("max", "until")),
+      Map.entry("rule.create", List.of("each")),
       Map.entry("period.set", List.of("closed_before", "window_seconds", "future_seconds", "date_expiries")),
       Map.entry("mandate.update", List.of("max", "until")),
       Map.entry("rule.update", List.of("max", "counts_forced")),
@@ -153,7 +154,7 @@ public abstract class Api {
   static final Map<String, String> ADVICE = Map.of(
       "role", "pass read, pay, operate or admin",
       "max", "pass a limit, or for a mandate unlimited",
-      "per", "pass day, month or total for a sum, or payment for each payment alone",
+      "per", "pass day, week, month, year or total for a sum, payment for each alone, or balance",
       "need", "with several approvers, pass the number of approvals");
   static final Map<String, Class<? extends Event>> EVENTS = Map.ofEntries(
       Map.entry("currency.created", CurrencyCreatedEvent.class),

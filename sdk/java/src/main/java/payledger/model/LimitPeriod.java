@@ -7,6 +7,9 @@ public final class LimitPeriod {
   public static final String DAY = "day";
   public static final String MONTH = "month";
   public static final String TOTAL = "total";
+  public static final String WEEK = "week";
+  public static final String YEAR = "year";
+  public static final String BALANCE = "balance";
 
   private LimitPeriod() {}
 }

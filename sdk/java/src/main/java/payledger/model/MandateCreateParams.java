@@ -74,8 +74,8 @@ public final class MandateCreateParams extends Params {
     return this;
   }
 
-  /** Required with max: the period that it applies to; days and months are in UTC; one of payment,
-   * day, month, total. */
+  /** Required with max: the period that it applies to, in UTC; not balance; one of payment, day,
+   * month, total, week, year. */
   public MandateCreateParams per(String value) {
     set("per", value);
     return this;

@@ -16,8 +16,8 @@ import java.time.Instant;
  * @param credit accounts to pay to; default: all credit-normal accounts
  * @param currency allow only this currency
  * @param max spending limit; requires currency; default: no limit
- * @param per required with max: the period that it applies to; days and months are in UTC; one of
- *     payment, day, month, total
+ * @param per required with max: the period that it applies to, in UTC; not balance; one of payment,
+ *     day, month, total, week, year, balance
  * @param until when the mandate expires
  * @param restores what a hold releases returns to the period that counted it
  * @param restoresUnapproved a pending payment that ends unpaid returns to the period that counted

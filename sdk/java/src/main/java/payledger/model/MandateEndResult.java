@@ -16,7 +16,7 @@ import java.time.Instant;
  * @param credit accounts to pay to
  * @param currency the currency that it applies to
  * @param max the spending limit
- * @param per the period that max applies to; one of payment, day, month, total
+ * @param per the period that max applies to; one of payment, day, month, total, week, year, balance
  * @param restores true: what a hold releases returns to the period that counted it
  * @param restoresUnapproved true: a pending payment that ends unpaid returns to the period that
  *     counted it

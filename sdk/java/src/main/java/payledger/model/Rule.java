@@ -7,15 +7,14 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * A spending limit on accounts, above which payments are refused or need approval. An absent member
- * is null, or false for a flag.
+ * A limit on what accounts pay, receive or hold. An absent member is null, or false for a flag.
  *
  * @param id id of the rule
  * @param debit accounts to pay from
  * @param credit accounts to pay to
  * @param currency the currency that it applies to
- * @param max the spending limit
- * @param per the period that max applies to; one of payment, day, month, total
+ * @param max the limit
+ * @param per the period that max applies to; one of payment, day, month, total, week, year, balance
  * @param approvers users who can approve payments above max
  * @param need number of approvals required
  * @param withinSeconds seconds allowed for approval
@@ -32,6 +31,8 @@ import java.util.List;
  * @param countsForced true: it counts forced payments and captures, but never refuses or delays
  *     them
  * @param countsAllTiers true: it counts payments in every tier, and refuses only in its own
+ * @param each the side whose accounts each have the limit; omitted: debit; one of debit, credit
+ * @param except it ignores the legs whose other side is one of these accounts
  */
 public record Rule(
     @JsonProperty("id") String id,
@@ -53,4 +54,6 @@ public record Rule(
     @JsonProperty("created_seq") long createdSeq,
     @JsonProperty("changed_seq") Long changedSeq,
     @JsonProperty("counts_forced") boolean countsForced,
-    @JsonProperty("counts_all_tiers") boolean countsAllTiers) {}
+    @JsonProperty("counts_all_tiers") boolean countsAllTiers,
+    @JsonProperty("each") String each,
+    @JsonProperty("except") List<String> except) {}

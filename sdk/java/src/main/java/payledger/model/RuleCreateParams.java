@@ -7,11 +7,11 @@ import java.math.BigInteger;
 import java.util.List;
 import payledger.Params;
 
-/** The parameters of rule.create. Required: id, debit, currency, max, per. */
+/** The parameters of rule.create. Required: id, currency, max, per. */
 public final class RuleCreateParams extends Params {
   /** Starts without any field. */
   public RuleCreateParams() {
-    super("id", "debit", "currency", "max", "per");
+    super("id", "currency", "max", "per");
   }
 
   /** Restores what {@link #toJson} returned. */
@@ -32,38 +32,38 @@ public final class RuleCreateParams extends Params {
     return get("id", String.class);
   }
 
-  /** Accounts to limit, each counted separately. */
-  public RuleCreateParams debit(String value) {
-    set("debit", value);
-    return this;
-  }
-
   /** Limit only payments in this currency. */
   public RuleCreateParams currency(String value) {
     set("currency", value);
     return this;
   }
 
-  /** The spending limit. */
+  /** The limit. */
   public RuleCreateParams max(long value) {
     setAmount("max", BigInteger.valueOf(value));
     return this;
   }
 
-  /** The spending limit. */
+  /** The limit. */
   public RuleCreateParams max(BigInteger value) {
     setAmount("max", value);
     return this;
   }
 
-  /** The period that max applies to; days and months are in UTC; one of payment, day, month,
-   * total. */
+  /** The period that max applies to, in UTC; balance needs each credit; one of payment, day, month,
+   * total, week, year, balance. */
   public RuleCreateParams per(String value) {
     set("per", value);
     return this;
   }
 
-  /** Limit only payments to these accounts; default: all. */
+  /** Accounts to limit, each counted separately; optional with each credit: their payers. */
+  public RuleCreateParams debit(String value) {
+    set("debit", value);
+    return this;
+  }
+
+  /** Limit only payments to these accounts; default: all; required with each credit. */
   public RuleCreateParams credit(String value) {
     set("credit", value);
     return this;
@@ -126,6 +126,25 @@ public final class RuleCreateParams extends Params {
   /** With tier: count payments in every tier, and refuse only in this one. */
   public RuleCreateParams countsAllTiers(boolean value) {
     set("counts_all_tiers", value);
+    return this;
+  }
+
+  /** The side whose accounts each have the limit, and whose tier selects the rule; default debit;
+   * one of debit, credit. */
+  public RuleCreateParams each(String value) {
+    setNotNull("each", value);
+    return this;
+  }
+
+  /** Ignore the legs whose other side is one of these accounts. */
+  public RuleCreateParams except(List<String> value) {
+    set("except", value);
+    return this;
+  }
+
+  /** Ignore the legs whose other side is one of these accounts. */
+  public RuleCreateParams except(String... value) {
+    set("except", List.of(value));
     return this;
   }
 }

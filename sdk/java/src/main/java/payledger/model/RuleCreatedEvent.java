@@ -12,12 +12,12 @@ import java.util.List;
  * @param cursor continues after this event
  * @param type what happened
  * @param id id of the new rule
- * @param debit accounts to limit, each counted separately
+ * @param debit accounts to limit, each counted separately; optional with each credit: their payers
  * @param currency limit only payments in this currency
- * @param max the spending limit
- * @param credit limit only payments to these accounts; default: all
- * @param per the period that max applies to; days and months are in UTC; one of payment, day,
- *     month, total
+ * @param max the limit
+ * @param credit limit only payments to these accounts; default: all; required with each credit
+ * @param per the period that max applies to, in UTC; balance needs each credit; one of payment,
+ *     day, month, total, week, year, balance
  * @param approvers users who can approve payments above max, which are otherwise refused
  * @param need number of approvals; required with several approvers
  * @param withinSeconds seconds allowed for approval; default 86400
@@ -28,6 +28,9 @@ import java.util.List;
  *     it
  * @param countsForced count forced payments and captures, but never refuse or delay them
  * @param countsAllTiers with tier: count payments in every tier, and refuse only in this one
+ * @param each the side whose accounts each have the limit, and whose tier selects the rule; default
+ *     debit; one of debit, credit
+ * @param except ignore the legs whose other side is one of these accounts
  * @param by the user who sent the request
  * @param seq sequence number
  * @param term Raft term
@@ -51,6 +54,8 @@ public record RuleCreatedEvent(
     @JsonProperty("restores_unapproved") boolean restoresUnapproved,
     @JsonProperty("counts_forced") boolean countsForced,
     @JsonProperty("counts_all_tiers") boolean countsAllTiers,
+    @JsonProperty("each") String each,
+    @JsonProperty("except") List<String> except,
     @JsonProperty("by") String by,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,

@@ -14,8 +14,8 @@ import java.util.List;
  * @param debit accounts to pay from
  * @param credit accounts to pay to
  * @param currency the currency that it applies to
- * @param max the spending limit
- * @param per the period that max applies to; one of payment, day, month, total
+ * @param max the limit
+ * @param per the period that max applies to; one of payment, day, month, total, week, year, balance
  * @param approvers users who can approve payments above max
  * @param need number of approvals required
  * @param withinSeconds seconds allowed for approval
@@ -32,6 +32,8 @@ import java.util.List;
  * @param countsForced true: it counts forced payments and captures, but never refuses or delays
  *     them
  * @param countsAllTiers true: it counts payments in every tier, and refuses only in its own
+ * @param each the side whose accounts each have the limit; omitted: debit; one of debit, credit
+ * @param except it ignores the legs whose other side is one of these accounts
  * @param seq sequence number
  * @param term Raft term
  * @param time ledger time
@@ -58,6 +60,8 @@ public record RuleEndResult(
     @JsonProperty("changed_seq") Long changedSeq,
     @JsonProperty("counts_forced") boolean countsForced,
     @JsonProperty("counts_all_tiers") boolean countsAllTiers,
+    @JsonProperty("each") String each,
+    @JsonProperty("except") List<String> except,
     @JsonProperty("seq") long seq,
     @JsonProperty("term") long term,
     @JsonProperty("time") Instant time,
