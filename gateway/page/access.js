@@ -87,14 +87,21 @@ const mandatesList = (find, signal) => paged('mandate.list', { ...LINEARIZABLE,
 async function leftOfRule(rule) {
   if (rule.available !== undefined) return leftOf(rule)
   if (rule.per === 'payment') return leftOf({ ...rule, available: rule.max })
-  if (rule.debit.endsWith('*')) return make('span', 'soft', 'depends on the account')
-  const page = await read('rule.list',
-    { account: rule.debit, limit: RULES_PAGE_ROWS, ...LINEARIZABLE })
+  const account = rule[rule.each ?? 'debit']
+  if (account.endsWith('*')) return make('span', 'soft', 'depends on the account')
+  const page = await read('rule.list', { account, limit: RULES_PAGE_ROWS, ...LINEARIZABLE })
     .catch((error) => codeOf(error) === 'not_found' ? null : Promise.reject(error))
   const counts = page?.rules.find((one) => one.id === rule.id)
   return counts ? leftOf(counts)
     : make('span', 'soft', page ? 'does not apply now' : 'account not found')
 }
+
+/** A rule limits the accounts of one side, and has its exceptions on the other.
+ * @param {Rule} rule @param {'debit' | 'credit'} side */
+const sideOf = (rule, side) => make('span', '', patternLink(rule[side]),
+  side === (rule.each ?? 'debit')
+    ? make('small', '', side === 'debit' ? 'limits each payer' : 'limits each payee')
+    : rule.except && make('small', 'wrap', `except ${rule.except.join(', ')}`))
 
 /** @param {string} account @param {AbortSignal} signal */
 const rulesList = (account, signal) => paged('rule.list',
@@ -105,7 +112,7 @@ const rulesList = (account, signal) => paged('rule.list',
       await learnCurrencies(rules.map((one) => one.currency), seq)
       return Promise.all(rules.map(async (rule) => [make('span', '', idText(rule.id),
         rule.tier !== undefined && make('small', '', rule.tier ? `tier ${rule.tier}` : 'no tier')),
-      patternLink(rule.debit), patternLink(rule.credit), !rule.approvers ? 'refused'
+      sideOf(rule, 'debit'), sideOf(rule, 'credit'), !rule.approvers ? 'refused'
         : make('span', '', `needs ${counted(rule.need ?? 1, 'approval')}`,
           make('small', 'wrap', `of ${rule.approvers.join(', ')}`)),
       limitText(rule), await leftOfRule(rule)]))

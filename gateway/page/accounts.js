@@ -231,7 +231,7 @@ async function freezeOf({ id, changed_seq: to }, signal) {
 
 /** @param {Account} account @param {string} zone @param {AbortSignal} signal */
 function frozenNote(account, zone, signal) {
-  const effect = ' The account can receive money, but cannot pay.'
+  const effect = ' The account cannot pay. It can receive money within its limits.'
   const element = make('p', { id: 'frozen', className: 'alert warn' }, 'Frozen.', effect)
   freezeOf(account, signal).then((event) => update(element, !event
     ? 'Frozen too long ago to look up here. Run payledger events to see by whom.'
@@ -240,12 +240,19 @@ function frozenNote(account, zone, signal) {
   return element
 }
 
+/** The payments of an account that a rule judges. @param {Results['rule.list']['rules'][0]} rule */
+function paymentsOf({ each, debit, credit, except }) {
+  const [direction, other] = each === 'credit' ? ['from', debit] : ['to', credit]
+  return make('span', '', `${direction} ${other === '*' ? 'anyone' : other}`,
+    except && make('small', 'wrap', `except ${except.join(', ')}`))
+}
+
 /** The rules that apply to the account. @param {Account} account @param {string} zone
  * @param {AbortSignal} signal */
 const limitsOf = (account, zone, signal) => paged('rule.list', { account: account.id }, signal, {
-  heads: `Rule|Payments to|Above the limit|>Limit|=Left|>Resets (${zone})`,
+  heads: `Rule|Payments|Above the limit|>Limit|=Left|>Resets (${zone})`,
   empty: 'No rule limits this account.',
-  rows: ({ rules }) => rules.map((rule) => [rule.id, rule.credit === '*' ? 'anyone' : rule.credit,
+  rows: ({ rules }) => rules.map((rule) => [rule.id, paymentsOf(rule),
     rule.approvers ? 'needs approval' : 'refused',
     limitText({ ...rule, scale: account.scale }),
     money(rule.available, account), rule.resets_at && moment(zoned(rule.resets_at, zone))]) })

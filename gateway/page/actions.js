@@ -169,7 +169,7 @@ export async function freezeButton(account, signal) {
     verb, title: `${verb} ${account.id}?`, danger: freezes,
     details: () => [make('p', '', freezes ? 'The account can still receive money. It cannot pay, '
       + 'and its holds cannot be captured.' : 'The account can pay again at once.'),
-    facts('details', { Balance: money(account.posted, account),
+    facts('details', { Tier: account.tier, Balance: money(account.posted, account),
       Held: money(account.held, account) })],
     run: async () => {
       // With if_seq, neither an old page nor a repetition undoes someone else's change.

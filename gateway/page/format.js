@@ -67,7 +67,8 @@ export function minorUnits(text, of) {
 /** The limit of a mandate or rule.
  * @param {{ max?: string, per?: string, currency?: string, scale?: number }} limit */
 export const limitText = (limit) => limit.max === undefined ? 'none'
-  : `${money(limit.max, limit)} ${limit.per === 'total' ? 'in total' : `per ${limit.per}`}`
+  : limit.per === 'balance' ? `balance of ${money(limit.max, limit)}`
+    : `${money(limit.max, limit)} ${limit.per === 'total' ? 'in total' : `per ${limit.per}`}`
 
 /** `counted(2, 'key')` is `'2 keys'`. @param {number} count @param {string} noun */
 export const counted = (count, noun) => `${grouped(count)} ${noun}${count === 1 ? '' : 's'}`

@@ -262,6 +262,37 @@ async def access_shows_what_is_left_and_revokes_a_key(run):
         await show.until(f"{BUTTONS} === 'revoke,revoke,revoke'")
 
 
+@case(120)
+async def rules_show_their_side_their_exceptions_and_the_room_of_a_payee(run):
+    cluster, ann, carol = await town(run)
+    for name, limit, fields in (
+            ("holds", 300, {"each": "credit", "credit": "shop", "per": "balance"}),
+            ("gets", 900, {"each": "credit", "credit": "*", "per": "total", "except": ["bank"]}),
+            ("weekly", 800, {"each": "credit", "credit": "carol", "debit": "bank", "per": "week"}),
+            ("yearly", 700, {"debit": "carol", "per": "year", "except": ["fees", "shop"]})):
+        await ann.call("rule.create", {"id": name, "currency": "EUR", "max": str(limit), **fields})
+    await ann.call("payment.create", payment("bank", "shop", 20))
+    await carol.call("payment.create", payment("carol", "shop", 100))
+    refused = payment("carol", "shop", 181)
+    await carol.refused("payment.create", refused, "limit_exceeded")
+    await ann.call("account.list")
+    async with page(cluster, address="#access") as show:
+        await show.screen(1366)
+        await switch_user(show, "ann")
+        await show.sees("balance of 3.00 EUR\t1.80 EUR", "shop\nlimits each payee",
+                        "any account\nexcept bank", "9.00 EUR in total\tdepends on the account",
+                        "8.00 EUR per week\t8.00 EUR\nresets", "carol\nlimits each payer",
+                        "except fees, shop", "7.00 EUR per year\t7.00 EUR\nresets")
+        await visit(show, "#account/shop?tab=limits", "balance of 3.00 EUR\t1.80 EUR",
+                    "from anyone\nexcept bank", "9.00 EUR in total\t8.00 EUR")
+        await visit(show, "#account/carol?tab=limits", "from bank", "to anyone\nexcept fees, shop")
+        await visit(show, f"#payment/{refused['id']}",
+                    "(rule holds): 1.80 EUR was left of the limit, and 1.81 EUR was needed")
+        await switch_user(show, "carol")
+        text = await visit(show, f"#payment/{refused['id']}", "refused", "limit")
+        assert not any(one in text for one in ("holds", "1.80", "undefined")), text
+
+
 @case(180)
 async def ids_fit_prefixes_have_sums_and_a_phone_shows_content_first(run):
     cluster, ann, _ = await town(run)
