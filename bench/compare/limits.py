@@ -29,7 +29,7 @@ def mandate(name: str, holder: str, debit: str, credit: str) -> Call:
 
 
 def guide(customers: str = "customer:*", sellers: str = "seller:*") -> list[Call]:
-    """As in docs/guides/limits-and-approvals.md, without the rule `check`."""
+    """As in docs/guides/limits-and-approvals.md, without `check`, plus two tiers' limits."""
     return [
         user("app", sorted({customers, sellers, "fees", "vat"}), may=["close", "force", "tier"]),
         ("user.create", {"id": "bot", "role": "pay"}),

@@ -71,7 +71,7 @@ async def recipes_are_true(run):
 @case(60)
 async def guides_are_true(run):
     for name in ("batch-files", "cards", "limits-and-approvals", "migrate", "month-end",
-                 "prepaid-credit"):
+                 "prepaid-credit", "wallet"):
         await replay_on_new_cluster(run, [f"docs/guides/{name}.md"])
 
 
