@@ -176,7 +176,7 @@ static void judge_whole(struct model *model, struct model_books *books, int send
                  model_check_frozen(books, payment, outcome) &&
                  model_check_funds(books, payment, outcome) &&
                  model_conditions_met(books, payment, outcome) &&
-                 model_rules_allow(model, sender, payment, outcome) &&
+                 model_rules_allow(model, books, sender, payment, outcome) &&
                  (outcome->wait.status != PAYMENT_PENDING || can_wait(books, payment, outcome)))) {
         model_rules_note(model, sender, payment, outcome);
         model_post(books, payment, outcome);
@@ -245,13 +245,16 @@ void model_judge(struct model *model, struct model_books *books,
 {
     const struct model_payment *payment = command->payment;
     struct model_payment whole;
+    i128 exposures[MODEL_ACCOUNTS];
     outcome->code = model_may(model, command, outcome->time_ns);
     if (outcome->code != CODE_OK) {
         return;
     }
     model_sight_note(model, command);
     const bool is_whole = whole_find(model, books, command, &whole, outcome);
+    model_exposures(books, exposures);
     whole.forced = model_forced(model, command);
+    whole.skipped = command->is_simulated ? ~model_seen_by(model, command->sender) : 0;
     whole.passes_expiry = payment->force && payment->hold_seconds == 0 &&
                           payment->follows != FIELD_RAISE &&
                           model_is_unbound(model, command->sender);
@@ -270,6 +273,7 @@ void model_judge(struct model *model, struct model_books *books,
     }
     model_properties_check(model, books, command, &whole, outcome);
     if (outcome->code == CODE_OK) {
+        model_balances_check(model, books, exposures, &whole, outcome);
         model_list_add(model, &whole, outcome->time_ns);
         model_dues_update(books, outcome->time_ns);
     }
@@ -358,8 +362,10 @@ void model_run_payment(struct model *model, const struct model_command *command,
         model_check_as_cash(as_cash, outcome);
     }
     if (model_is_barred(outcome->code)) {
-        *outcome = (struct model_outcome){
-            .code = outcome->code, .field = outcome->field, .leg = outcome->leg};
+        *outcome = (struct model_outcome){.code = outcome->code,
+                                          .field = outcome->field,
+                                          .leg = outcome->leg,
+                                          .named = outcome->named};
         model->seq--;
         return;
     }

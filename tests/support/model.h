@@ -51,6 +51,7 @@ struct model_payment {
     bool passes_expiry, is_approved, is_late;
     bool all_captures;
     uint64_t forced;       /* while it is judged: the set of accounts that `force` applies to */
+    uint64_t skipped;      /* while it is simulated: the set of payees whose rules are skipped */
     uint64_t original;     /* 1 + id of the payment that it follows; 0: none */
     bool amounts_given;    /* of one that follows: else all that is left */
     uint64_t hold_seconds; /* 0: it posts at once */
@@ -87,7 +88,8 @@ struct model_command {
     int tier;                   /* 0: not given; else as in model_tier */
     struct model_credit credit; /* an update has only the time */
     struct metadata_erase erase;
-    enum payment_step step;        /* an approval decision about `payment` */
+    enum payment_step step; /* an approval decision about `payment` */
+    bool is_simulated;
     struct model_payment *payment; /* kept by the caller for as long as the model lives */
 };
 
@@ -123,6 +125,9 @@ struct model_outcome {
     uint64_t about;   /* the set of accounts whose balances these tell of */
     uint64_t sources; /* of a sweep: the set of accounts that its up_to legs draw on */
     bool rule_veiled;
+    bool of_payee; /* a rule with `each_credit` refused it */
+    int spared_by; /* 1 + id of a rule per balance that accepted a leg larger than its room */
+    int named;     /* 1 + the account that a forbidden refund or raise names; 0: not modelled */
     uint64_t original_seq; /* idempotency_mismatch: what stands; 0: nothing; changed_meanwhile */
     uint64_t owner;        /* 1 + id of the payment that a refusal names */
     bool has_expiring;
@@ -139,6 +144,7 @@ struct model_outcome {
         u128 limit;
         struct model_credit credit;
     } shown;
+    enum period per;        /* of the limit that refused it */
     struct model_user user; /* as the answer shows him */
     int rule;               /* id of the mandate or rule that a refusal names */
     bool rule_live;         /* of the one that the answer shows */
@@ -327,6 +333,12 @@ u128 model_refunded(const struct model *model, const struct model_posted *hold, 
 /* Whether a rule limits the account now, and then how much it has left. */
 bool model_rule_left(const struct model *model, const struct model_rule *rule, int account,
                      int64_t time_ns, u128 *left);
+/* When a period ends; INT64_MAX if it does not. */
+int64_t model_period_end(enum period per, int64_t time_ns);
+/* Whether a pattern, as in `pays`, matches the account. */
+bool model_pattern_takes(int pattern, int account);
+/* The sum that a rule per balance limits. */
+i128 model_exposure(const struct model_account *account);
 bool model_is_sweep(const struct model_payment *payment);
 /* NULL: not posted. */
 const struct model_posted *model_posted_payment(const struct model *model, uint64_t id);

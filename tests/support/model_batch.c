@@ -101,8 +101,10 @@ void model_run_atomic(struct model *model, const struct model_command *commands,
     const uint32_t culprit = find_culprit(model, commands, count, term, time_ns, &refusal);
     if (culprit < count && model_is_barred(refusal.code)) {
         run_hopeless(model, commands, count, time_ns, outcomes);
-        outcomes[culprit] = (struct model_outcome){
-            .code = refusal.code, .field = refusal.field, .leg = refusal.leg};
+        outcomes[culprit] = (struct model_outcome){.code = refusal.code,
+                                                   .field = refusal.field,
+                                                   .leg = refusal.leg,
+                                                   .named = refusal.named};
         return;
     }
     for (uint32_t i = 0; i < count; i++) {

@@ -484,6 +484,7 @@ void model_engine_close(struct model_world *world)
     model_check_histories(world);
     model_check_past(world);
     model_check_followers(world);
+    model_check_payees_hidden(world);
     model_check_events(world);
     model_check_trails(world);
     driver_close(&world->follower);

@@ -4,6 +4,7 @@
 #include "tests/support/check.h"
 
 #include <stdio.h>
+#include <string.h>
 
 enum { NAMERS = MODEL_USERS / 2 };
 
@@ -83,6 +84,12 @@ bool model_payer_gives(const struct model *model, const struct model_command *co
                                                    : !has_twin(model, rule, command->sender))));
 }
 
+static bool excepts_differ(const struct model_grant *a, const struct model_grant *b)
+{
+    return a->except_count != b->except_count ||
+           memcmp(a->except, b->except, a->except_count * sizeof(a->except[0])) != 0;
+}
+
 static enum field grants_differ(const struct model_grant *a, const struct model_grant *b)
 {
     return a->holder != b->holder                              ? FIELD_HOLDER
@@ -99,7 +106,41 @@ static enum field grants_differ(const struct model_grant *a, const struct model_
            : a->restores_unapproved != b->restores_unapproved  ? FIELD_RESTORES_UNAPPROVED
            : a->counts_forced != b->counts_forced              ? FIELD_COUNTS_FORCED
            : a->counts_all_tiers != b->counts_all_tiers        ? FIELD_COUNTS_ALL_TIERS
+           : a->each_credit != b->each_credit                  ? FIELD_EACH
+           : excepts_differ(a, b)                              ? FIELD_EXCEPT
                                                                : FIELD_NONE;
+}
+
+static bool excepts_everything(const struct model_grant *grant)
+{
+    const int other = grant->each_credit ? grant->debit : grant->credit;
+    bool all = false;
+    for (uint32_t i = 0; i < grant->except_count; i++) {
+        const int except = grant->except[i];
+        all = all || except == MODEL_PAYS_ANY || except == other ||
+              (except == MODEL_PAYS_NAMED && other != MODEL_NONE);
+    }
+    return all;
+}
+
+/* The first field that has no meaning beside the others; or FIELD_NONE. */
+static enum field meaningless(const struct model *model, const struct model_grant *grant)
+{
+    const bool is_balance = grant->per == PERIOD_BALANCE;
+    if (!grant->each_credit) {
+        return is_balance ? FIELD_PER : excepts_everything(grant) ? FIELD_EXCEPT : FIELD_NONE;
+    }
+    const bool lacks_counter = is_balance || grant->per == PERIOD_PAYMENT;
+    const bool is_debit_normal =
+        grant->credit >= 0 && model->books.accounts[grant->credit].debit_normal;
+    return grant->approvers != 0                         ? FIELD_APPROVERS
+           : grant->exempt_forced                        ? FIELD_EXEMPT_FORCED
+           : lacks_counter && grant->restores            ? FIELD_RESTORES
+           : lacks_counter && grant->restores_unapproved ? FIELD_RESTORES_UNAPPROVED
+           : lacks_counter && grant->counts_all_tiers    ? FIELD_COUNTS_ALL_TIERS
+           : excepts_everything(grant)                   ? FIELD_EXCEPT
+           : is_balance && is_debit_normal               ? FIELD_CREDIT
+                                                         : FIELD_NONE;
 }
 
 static bool may_be_made(const struct model *model, int sender, const struct model_grant *grant,
@@ -107,6 +148,12 @@ static bool may_be_made(const struct model *model, int sender, const struct mode
 {
     int live = 0;
     int his = 0;
+    if (grant->omits_credit) {
+        return model_refuse(outcome, CODE_MISSING_FIELD, FIELD_CREDIT, 0);
+    }
+    if (meaningless(model, grant) != FIELD_NONE) {
+        return model_refuse(outcome, CODE_FIELD_INVALID, meaningless(model, grant), 0);
+    }
     if (grant->counts_all_tiers && grant->tier == 0) {
         return model_refuse(outcome, CODE_MISSING_FIELD, FIELD_TIER, 0);
     }

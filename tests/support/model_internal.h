@@ -53,8 +53,8 @@ void model_run_rule_end(struct model *model, const struct model_command *command
 void model_run_rule_update(struct model *model, const struct model_command *command, uint64_t term,
                            int64_t time_ns, struct model_outcome *outcome);
 bool model_rule_is_live(const struct model_rule *rule, int64_t time_ns);
-/* What may still pass from this account, or under a mandate from all. */
-u128 model_rule_room(const struct model *model, const struct model_rule *rule, int debit,
+/* What this account's counter still allows, or a mandate's. */
+u128 model_rule_room(const struct model *model, const struct model_rule *rule, int account,
                      int64_t time_ns);
 /* The side of a leg that a user has no right on without a mandate; or FIELD_NONE. */
 enum field model_own_lack(const struct model *model, int sender, const struct model_leg *leg);
@@ -66,9 +66,13 @@ enum field model_leg_lack(const struct model *model, int sender, const struct mo
 /* May a user take less of this leg than was held? */
 bool model_takes_less(const struct model *model, int sender, const struct model_leg *leg,
                       int64_t time_ns);
-/* Does it fit into all limits, or can it wait for approval? Then outcome->wait says so. */
-bool model_rules_allow(const struct model *model, int sender, const struct model_payment *payment,
-                       struct model_outcome *outcome);
+/* Does it fit into all limits, or can it wait for approval? Then outcome->wait says so. The books
+ * no longer hold what a capture frees. */
+bool model_rules_allow(const struct model *model, const struct model_books *books, int sender,
+                       const struct model_payment *payment, struct model_outcome *outcome);
+/* Whether the account, which may be about to open, can be given this tier. 0 is no tier. */
+bool model_tier_is_known(const struct model *model, int index, const struct model_account *account,
+                         int tier);
 /* Of the payment that the list gets next; and forgets those behind its first `count`. */
 void model_rules_note(struct model *model, int sender, const struct model_payment *payment,
                       const struct model_outcome *outcome);
@@ -135,6 +139,13 @@ struct model_verdict {
 struct model_verdict model_judge_as_cash(struct model *model, const struct model_command *command,
                                          int64_t time_ns);
 void model_check_as_cash(struct model_verdict as_cash, const struct model_outcome *outcome);
+/* The exposure of every account, for model_balances_check. */
+void model_exposures(const struct model_books *books, i128 exposures[MODEL_ACCOUNTS]);
+/* Fails the test if an accepted payment has raised an account's exposure above a rule's `max`.
+ * Sets outcome->spared_by. */
+void model_balances_check(const struct model *model, const struct model_books *books,
+                          const i128 before[MODEL_ACCOUNTS], const struct model_payment *whole,
+                          struct model_outcome *outcome);
 /* After a payment was judged, and before it joins the list. Fails the test if a property fails. */
 void model_properties_check(const struct model *model, const struct model_books *books,
                             const struct model_command *command, const struct model_payment *whole,

@@ -126,6 +126,7 @@ void model_compare_limits(struct model_world *world, int account)
         if (model_rule_left(model, rule, account, head.time_ns, &left)) {
             check_ok(rule_shown_read(&reader, &shown));
             assert_true(shown.rule.seq == rule->seq && shown.of_account && shown.available == left);
+            assert_true(shown.resets_ns == model_period_end(rule->grant.per, head.time_ns));
         }
     }
     assert_int_equal(reader_left(&reader), 0);

@@ -203,6 +203,10 @@ void model_run_update(struct model *model, const struct model_command *command, 
                                               .unlimited = true};
         outcome->rows_count = 1;
         return;
+    } else if (other_tier &&
+               !model_tier_is_known(model, command->account, account, tier_kept(command->tier))) {
+        (void)model_refuse(outcome, CODE_FIELD_INVALID, FIELD_TIER, ACCOUNT_PART_TIER);
+        return;
     } else {
         model_begin(model, term, time_ns, outcome);
         account->changed_seq = other_terms ? outcome->seq : account->changed_seq;
@@ -236,6 +240,15 @@ static enum field opening_differs(const struct model_account *account,
                                                            : FIELD_NONE;
 }
 
+static bool first_tier_valid(const struct model *model, const struct model_command *command,
+                             struct model_outcome *outcome)
+{
+    const struct model_account account = {.currency = command->currency,
+                                          .debit_normal = command->debit_normal};
+    return model_tier_is_known(model, command->account, &account, tier_kept(command->tier)) ||
+           model_refuse(outcome, CODE_FIELD_INVALID, FIELD_TIER, ACCOUNT_PART_TIER);
+}
+
 void model_run_account(struct model *model, const struct model_command *command, uint64_t term,
                        int64_t time_ns, struct model_outcome *outcome)
 {
@@ -252,7 +265,8 @@ void model_run_account(struct model *model, const struct model_command *command,
         outcome->code = CODE_CURRENCY_NOT_FOUND;
         outcome->field = FIELD_CURRENCY;
         return;
-    } else if (!model_credit_valid(&model->books, command, outcome)) {
+    } else if (!model_credit_valid(&model->books, command, outcome) ||
+               !first_tier_valid(model, command, outcome)) {
         return;
     } else {
         model_begin(model, term, time_ns, outcome);

@@ -138,6 +138,44 @@ void model_properties_check(const struct model *model, const struct model_books 
     }
 }
 
+void model_exposures(const struct model_books *books, i128 exposures[MODEL_ACCOUNTS])
+{
+    for (int i = 0; i < MODEL_ACCOUNTS; i++) {
+        exposures[i] = model_exposure(&books->accounts[i]);
+    }
+}
+
+static void balance_check(const struct model_books *books, const struct model_grant *grant,
+                          i128 before, const struct model_payment *whole, uint32_t leg,
+                          struct model_outcome *outcome)
+{
+    const i128 after = model_exposure(&books->accounts[whole->legs[leg].credit]);
+    const bool may_pass = whole->follows == FIELD_REFUND || grant->debit != MODEL_NONE ||
+                          grant->except_count > 0 || (grant->counts_forced && whole->force);
+    MUST(after <= before || after <= (i128)grant->max || may_pass,
+         "no payment raises a balance above its limit");
+    if (before + (i128)whole->legs[leg].amount > (i128)grant->max && grant->debit == MODEL_NONE) {
+        outcome->spared_by = 1 + grant->id;
+    }
+}
+
+void model_balances_check(const struct model *model, const struct model_books *books,
+                          const i128 before[MODEL_ACCOUNTS], const struct model_payment *whole,
+                          struct model_outcome *outcome)
+{
+    for (int i = 0; i < model->rules.standing_count; i++) {
+        const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i]];
+        for (uint32_t k = 0; k < whole->legs_count && rule->grant.per == PERIOD_BALANCE; k++) {
+            const int payee = whole->legs[k].credit;
+            u128 left = 0;
+            if (whole->legs[k].amount > 0 && (whole->skipped >> payee & 1) == 0 &&
+                model_rule_left(model, rule, payee, outcome->time_ns, &left)) {
+                balance_check(books, &rule->grant, before[payee], whole, k, outcome);
+            }
+        }
+    }
+}
+
 /* ---- limits, approvals and freezes bind as if the credit were cash -------------------------- */
 
 struct model_verdict model_judge_as_cash(struct model *model, const struct model_command *command,

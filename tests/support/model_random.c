@@ -12,7 +12,8 @@ enum {
     OPERATIONS_BELOW_LEVEL_3 = 2000,
     OPERATIONS_BELOW_LEVEL_4 = 3000,
     OPERATIONS_BELOW_LEVEL_5 = 4000,
-    OPERATIONS_BELOW_LEVEL_6 = 5000
+    OPERATIONS_BELOW_LEVEL_6 = 5000,
+    OPERATIONS_BELOW_LEVEL_7 = 20000
 };
 
 void model_world_open(struct model_world *world, uint64_t ids_max)
@@ -536,7 +537,8 @@ static struct model_command random_other(struct model_world *world)
 
 struct model_command model_random_command(struct model_world *world)
 {
-    const uint64_t level = world->operations > OPERATIONS_BELOW_LEVEL_6   ? 6
+    const uint64_t level = world->operations > OPERATIONS_BELOW_LEVEL_7   ? 7
+                           : world->operations > OPERATIONS_BELOW_LEVEL_6 ? 6
                            : world->operations > OPERATIONS_BELOW_LEVEL_5 ? 5
                            : world->operations > OPERATIONS_BELOW_LEVEL_4 ? 4
                            : world->operations > OPERATIONS_BELOW_LEVEL_3 ? 3

@@ -144,7 +144,8 @@ static struct model_command limit_draw(struct model_world *world)
     struct model_command command = model_random_rule(world);
     struct model_grant *grant = &command.grant;
     const bool is_new = grant->id >= world->model.rules.ids_end;
-    if (is_new && (command.kind == COMMAND_RULE_CREATE || command.kind == COMMAND_MANDATE_CREATE)) {
+    if (is_new && !grant->each_credit &&
+        (command.kind == COMMAND_RULE_CREATE || command.kind == COMMAND_MANDATE_CREATE)) {
         grant->debit = model_one_in(world, 6) ? credit_draw(world) : PICK(world, mains);
         grant->credit = model_one_in(world, 4) ? PICK(world, payees) : MODEL_NONE;
         grant->currency = grant->currency == MODEL_NONE ? MODEL_NONE : 0;
@@ -172,6 +173,9 @@ static struct model_command limit_update_draw(struct model_world *world)
     grant->has_max = !model_one_in(world, 4);
     grant->max = model_one_in(world, 3) ? rule->grant.max / (1 + model_below(world, 3))
                                         : rule->first.max + model_below(world, 2000);
+    if (rule->grant.per == PERIOD_BALANCE) {
+        grant->max = model_random_balance_max(world, &rule->grant);
+    }
     grant->has_counts_forced = is_rule && model_one_in(world, 3);
     grant->counts_forced = model_one_in(world, 2);
     grant->until_ns = !is_rule && model_one_in(world, 4) ? expiry_draw(world) : 0;
@@ -318,7 +322,11 @@ struct model_command model_random_card_payment(struct model_world *world)
     world->payments[payment->id] = payment;
     payment->reference = model_one_in(world, 20) ? (int)model_below(world, 60) : MODEL_NONE;
     const bool follows = world->model.list_count > 0 && model_one_in(world, 2);
-    (follows ? follower_draw : first_draw)(world, payment);
+    if (!follows && world->model.level >= 7 && model_one_in(world, 5)) {
+        model_random_passage(world, payment);
+    } else {
+        (follows ? follower_draw : first_draw)(world, payment);
+    }
     sender_draw(world, &command);
     return command;
 }

@@ -12,7 +12,7 @@ static struct model_grant random_grant(struct model_world *world, bool is_rule)
     grant.credit = model_one_in(world, 4) ? model_random_account(world) : MODEL_NONE;
     if (is_rule || !model_one_in(world, 4)) {
         grant.currency = grant.debit == MODEL_NONE ? (int)model_below(world, 4) : grant.debit % 3;
-        grant.per = (enum period)model_below(world, PERIOD_MAX + 1);
+        grant.per = (enum period)model_below(world, PERIOD_TOTAL + 1);
         grant.max = model_below(world, grant.per == PERIOD_PAYMENT ? 500 : is_rule ? 20000 : 1500);
     }
     grant.restores = model->level >= 3 && !model_one_in(world, 3);
@@ -29,17 +29,25 @@ static struct model_grant random_grant(struct model_world *world, bool is_rule)
                              ? world->leader.now_ns + (int64_t)model_below(world, 20000000000)
                              : 0;
     }
+    if (model->level >= 7) {
+        model_random_payee_fields(world, &grant);
+    }
     return grant;
 }
 
 struct model_command model_random_rule(struct model_world *world)
 {
     const struct model_rules *rules = &world->model.rules;
-    struct model_command command = {.grant = random_grant(world, model_one_in(world, 3))};
+    const bool is_rule =
+        model_one_in(world, 3) || (world->model.level >= 7 && model_one_in(world, 2));
+    struct model_command command = {.grant = random_grant(world, is_rule)};
     const bool ends = model_below(world, 60) < (uint64_t)rules->standing_count + 10;
     if (rules->standing_count > 0 && (ends || model_one_in(world, 3))) {
         const int id = rules->standing[model_below(world, (uint64_t)rules->standing_count)];
         command.grant = rules->by_id[id].first;
+        if (command.grant.except_count > 0 && model_one_in(world, 4)) {
+            command.grant.except_count--;
+        }
     }
     if (model_one_in(world, 10)) {
         command.grant.id = (int)model_below(world, (uint64_t)rules->ids_end + 1) % MODEL_RULES;

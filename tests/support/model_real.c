@@ -174,11 +174,19 @@ static struct rule_create real_grant(const struct model_grant *grant)
             approvers.list[approvers.count++] = text_of(model_user_name(i));
         }
     }
+    struct patterns except = {.count = 0};
+    for (uint32_t i = 0; i < grant->except_count; i++) {
+        except.list[except.count++] = text_of(model_pays_name(grant->except[i]));
+    }
+    const bool omits_credit =
+        grant->omits_credit || (grant->credit == MODEL_NONE && !grant->each_credit);
     return (struct rule_create){
         .id = text_of(model_rule_name(grant->id)),
         .holder.text = text_of(grant->holder == MODEL_NONE ? "" : model_user_name(grant->holder)),
         .debit = text_of(grant->debit == MODEL_NONE ? "*" : model_account_name(grant->debit)),
-        .credit = text_of(grant->credit == MODEL_NONE ? "" : model_account_name(grant->credit)),
+        .credit = text_of(omits_credit ? "" : model_pays_name(grant->credit)),
+        .each_credit = grant->each_credit,
+        .except = except,
         .currency.text = text_of(has_max ? model_currency_name(grant->currency) : ""),
         .has_max = has_max,
         .max = grant->max,

@@ -10,14 +10,37 @@ bool model_rule_is_live(const struct model_rule *rule, int64_t time_ns)
     return !rule->ended && (rule->grant.until_ns == 0 || time_ns < rule->grant.until_ns);
 }
 
-static int window_of(enum period per, int64_t time_ns)
+int64_t model_period_end(enum period per, int64_t time_ns)
 {
     const time_t seconds = time_ns / 1000000000;
     struct tm date;
     (void)gmtime_r(&seconds, &date);
-    return per == PERIOD_TOTAL
-               ? 0
-               : date.tm_year * 1000 + (per == PERIOD_DAY ? date.tm_yday : date.tm_mon);
+    if (per == PERIOD_DAY || per == PERIOD_WEEK) {
+        date.tm_mday += per == PERIOD_DAY ? 1 : 7 - (date.tm_wday + 6) % 7;
+    } else if (per == PERIOD_MONTH || per == PERIOD_YEAR) {
+        date.tm_mday = 1;
+        date.tm_mon = per == PERIOD_MONTH ? date.tm_mon + 1 : 12;
+    } else {
+        return INT64_MAX;
+    }
+    date.tm_hour = date.tm_min = date.tm_sec = 0;
+    return (int64_t)timegm(&date) * 1000000000;
+}
+
+bool model_pattern_takes(int pattern, int account)
+{
+    return pattern == MODEL_PAYS_ANY || pattern == MODEL_PAYS_NAMED || pattern == account;
+}
+
+i128 model_exposure(const struct model_account *account)
+{
+    return model_posted(account) + (i128)account->credits_held;
+}
+
+/* The account of the leg that has the counter and the tier. */
+static int own_side(const struct model_rule *rule, const struct model_leg *leg)
+{
+    return rule->grant.each_credit ? leg->credit : leg->debit;
 }
 
 /* A restoring limit does not count what was freed of a hold. */
@@ -35,15 +58,15 @@ static u128 still_spent(const struct model *model, const struct model_rule *rule
            (rule->grant.restores && reserves ? model_freed(model, part, spent->leg) : 0);
 }
 
-u128 model_rule_room(const struct model *model, const struct model_rule *rule, int debit,
+u128 model_rule_room(const struct model *model, const struct model_rule *rule, int account,
                      int64_t time_ns)
 {
-    const int window = window_of(rule->grant.per, time_ns);
+    const int64_t window = model_period_end(rule->grant.per, time_ns);
     u128 sum = 0;
     for (uint32_t i = 0; i < rule->spent_count; i++) {
         const struct model_spent *spent = &rule->spent[i];
         if (spent->window == window &&
-            (rule->grant.holder != MODEL_NONE || spent->debit == debit)) {
+            (rule->grant.holder != MODEL_NONE || spent->account == account)) {
             sum += still_spent(model, rule, spent);
         }
     }
@@ -57,16 +80,44 @@ static bool has_tier_of(const struct model *model, const struct model_rule *rule
     return rule->grant.tier == 0 || rule->grant.tier == (tier == 0 ? MODEL_TIER_EMPTY : tier);
 }
 
+/* Whether it is a rule for this account, whatever the account's tier. */
+static bool is_about(const struct model_grant *grant, int index,
+                     const struct model_account *account)
+{
+    return grant->holder == MODEL_NONE && grant->currency == account->currency &&
+           model_pattern_takes(grant->each_credit ? grant->credit : grant->debit, index) &&
+           !(grant->per == PERIOD_BALANCE && account->debit_normal);
+}
+
+bool model_tier_is_known(const struct model *model, int index, const struct model_account *account,
+                         int tier)
+{
+    bool has_tiers = false;
+    bool is_named = false;
+    for (int i = 0; i < model->rules.standing_count; i++) {
+        const struct model_grant *grant = &model->rules.by_id[model->rules.standing[i]].grant;
+        if (grant->tier != 0 && is_about(grant, index, account)) {
+            has_tiers = true;
+            is_named = is_named || grant->tier == tier;
+        }
+    }
+    return model->level < 7 || tier == 0 || !has_tiers || is_named;
+}
+
+static u128 balance_room(const struct model_rule *rule, i128 exposure)
+{
+    return exposure < (i128)rule->grant.max ? rule->grant.max - (u128)exposure : 0;
+}
+
 bool model_rule_left(const struct model *model, const struct model_rule *rule, int account,
                      int64_t time_ns, u128 *left)
 {
-    const struct model_grant *grant = &rule->grant;
-    if (grant->holder != MODEL_NONE || (grant->debit != MODEL_NONE && grant->debit != account) ||
-        grant->currency != model->books.accounts[account].currency ||
-        !has_tier_of(model, rule, account)) {
+    const struct model_account *state = &model->books.accounts[account];
+    if (!is_about(&rule->grant, account, state) || !has_tier_of(model, rule, account)) {
         return false;
     }
-    *left = model_rule_room(model, rule, account, time_ns);
+    *left = rule->grant.per == PERIOD_BALANCE ? balance_room(rule, model_exposure(state))
+                                              : model_rule_room(model, rule, account, time_ns);
     return true;
 }
 
@@ -107,8 +158,10 @@ static enum field rule_lack(const struct model *model, const struct model_rule *
     }
     const bool unnamed =
         grant->holder != MODEL_NONE && model->books.accounts[leg->credit].debit_normal;
-    return (grant->credit == MODEL_NONE ? unnamed : grant->credit != leg->credit) ? FIELD_CREDIT
-                                                                                  : givers;
+    return (grant->credit == MODEL_NONE ? unnamed
+                                        : !model_pattern_takes(grant->credit, leg->credit))
+               ? FIELD_CREDIT
+               : givers;
 }
 
 enum field model_leg_lack(const struct model *model, int sender, const struct model_leg *leg,
@@ -174,6 +227,20 @@ static void as_limited(const struct model *model, const struct model_payment *wh
     }
 }
 
+/* Whether a rule leaves out a leg that its two patterns match. */
+static bool ignores(const struct model *model, const struct model_grant *grant,
+                    const struct model_payment *payment, const struct model_leg *leg)
+{
+    for (uint32_t i = 0; i < grant->except_count; i++) {
+        if (model_pattern_takes(grant->except[i], grant->each_credit ? leg->debit : leg->credit)) {
+            return true;
+        }
+    }
+    return grant->each_credit &&
+           (payment->follows == FIELD_REFUND || (payment->skipped >> leg->credit & 1) != 0 ||
+            (grant->per == PERIOD_BALANCE && model->books.accounts[leg->credit].debit_normal));
+}
+
 static bool covers(const struct model *model, const struct model_rule *rule, int sender,
                    const struct model_payment *payment, uint32_t index, int64_t time_ns)
 {
@@ -184,7 +251,7 @@ static bool covers(const struct model *model, const struct model_rule *rule, int
            (leg->amount > 0 || is_for_whole_hold(rule, payment)) &&
            rule->grant.currency != MODEL_NONE && model_rule_is_live(rule, time_ns) &&
            !(rule->grant.exempt_forced && payment->force && payment->follows == FIELD_REFUND) &&
-           rule_lack(model, rule, leg) == FIELD_NONE;
+           rule_lack(model, rule, leg) == FIELD_NONE && !ignores(model, &rule->grant, payment, leg);
 }
 
 /* Can the limit refuse or delay this leg? */
@@ -192,7 +259,7 @@ static bool binds(const struct model *model, const struct model_rule *rule, int 
                   const struct model_payment *payment, uint32_t index, int64_t time_ns)
 {
     return covers(model, rule, sender, payment, index, time_ns) &&
-           has_tier_of(model, rule, payment->legs[index].debit) &&
+           has_tier_of(model, rule, own_side(rule, &payment->legs[index])) &&
            !(rule->grant.counts_forced && payment->force && payment->follows != FIELD_REFUND);
 }
 
@@ -221,14 +288,27 @@ static bool counts(const struct model *model, const struct model_rule *rule, int
         return counts_excess(model, rule, payment, index, time_ns);
     }
     return covers(model, rule, sender, payment, index, time_ns) &&
-           (rule->grant.counts_all_tiers || has_tier_of(model, rule, payment->legs[index].debit));
+           (rule->grant.counts_all_tiers ||
+            has_tier_of(model, rule, own_side(rule, &payment->legs[index])));
+}
+
+static bool exceed(const struct model_rule *rule, const struct model_payment *payment, uint32_t leg,
+                   u128 left, u128 needed, struct model_outcome *outcome)
+{
+    outcome->available = (i128)left;
+    outcome->needed = needed;
+    outcome->rule = rule->grant.id;
+    outcome->per = rule->grant.per;
+    outcome->of_payee = rule->grant.each_credit;
+    outcome->about = (uint64_t)1 << own_side(rule, &payment->legs[leg]);
+    return model_refuse(outcome, CODE_LIMIT_EXCEEDED, FIELD_AMOUNT, leg);
 }
 
 static bool fits(const struct model *model, const struct model_rule *rule, int sender,
                  const struct model_payment *payment, struct model_outcome *outcome)
 {
     for (uint32_t i = 0; i < payment->legs_count; i++) {
-        const int debit = payment->legs[i].debit;
+        const int account = own_side(rule, &payment->legs[i]);
         u128 needed = 0;
         u128 before = 0;
         if (!binds(model, rule, sender, payment, i, outcome->time_ns)) {
@@ -236,20 +316,48 @@ static bool fits(const struct model *model, const struct model_rule *rule, int s
         }
         for (uint32_t k = 0; k < payment->legs_count; k++) {
             const bool together =
-                rule->grant.holder != MODEL_NONE || payment->legs[k].debit == debit;
+                rule->grant.holder != MODEL_NONE || own_side(rule, &payment->legs[k]) == account;
             if (together && binds(model, rule, sender, payment, k, outcome->time_ns)) {
                 needed += payment->legs[k].amount;
                 before += is_for_whole_hold(rule, payment) ? payment->legs[k].before : 0;
             }
         }
         needed += needed > 0 ? before : 0;
-        const u128 left = model_rule_room(model, rule, debit, outcome->time_ns);
+        const u128 left = model_rule_room(model, rule, account, outcome->time_ns);
         if (needed > left) {
-            outcome->available = (i128)left;
-            outcome->needed = needed;
-            outcome->rule = rule->grant.id;
-            outcome->about = (uint64_t)1 << debit;
-            return model_refuse(outcome, CODE_LIMIT_EXCEEDED, FIELD_AMOUNT, i);
+            return exceed(rule, payment, i, left, needed, outcome);
+        }
+    }
+    return true;
+}
+
+/* `payment` is as limits see it. `whole` has the accounts that really pay, and the held part of a
+ * capture, which posts before the excess is judged. */
+static bool balance_fits(const struct model *model, const struct model_books *books,
+                         const struct model_rule *rule, const struct model_payment *whole,
+                         const struct model_payment *payment, bool is_netted,
+                         struct model_outcome *outcome)
+{
+    for (uint32_t i = 0; i < payment->legs_count; i++) {
+        if (!binds(model, rule, 0, payment, i, outcome->time_ns)) {
+            continue;
+        }
+        const int account = payment->legs[i].credit;
+        i128 before = model_exposure(&books->accounts[account]);
+        i128 rise = 0;
+        for (uint32_t k = 0; k < payment->legs_count; k++) {
+            const i128 judged = (i128)payment->legs[k].amount;
+            const i128 captured = (i128)whole->legs[k].amount - judged;
+            if (whole->legs[k].credit == account) {
+                before += captured;
+                rise += binds(model, rule, 0, payment, k, outcome->time_ns) ? judged : 0;
+            } else if (whole->legs[k].debit == account) {
+                before -= captured;
+                rise -= is_netted ? judged : 0;
+            }
+        }
+        if (rise > 0 && (u128)rise > balance_room(rule, before)) {
+            return exceed(rule, payment, i, balance_room(rule, before), (u128)rise, outcome);
         }
     }
     return true;
@@ -280,17 +388,35 @@ static bool is_exceeded(const struct model *model, const struct model_rule *rule
     return !fits(model, rule, sender, payment, &ignored);
 }
 
-bool model_rules_allow(const struct model *model, int sender, const struct model_payment *whole,
-                       struct model_outcome *outcome)
+static bool needs_approval(const struct model *model, int sender,
+                           const struct model_payment *payment, int64_t time_ns)
+{
+    bool needs = false;
+    for (int i = 0; i < model->rules.standing_count && !needs; i++) {
+        const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i]];
+        needs = rule->grant.approvers != 0 && is_exceeded(model, rule, sender, payment, time_ns);
+    }
+    return needs;
+}
+
+bool model_rules_allow(const struct model *model, const struct model_books *books, int sender,
+                       const struct model_payment *whole, struct model_outcome *outcome)
 {
     struct model_payment limited;
     const struct model_payment *payment = &limited;
     as_limited(model, whole, &limited);
     const int count = model->rules.standing_count;
-    for (int i = 0; i < 2 * count; i++) { /* mandates first */
+    const bool posts_at_once =
+        payment->hold_seconds == 0 && !needs_approval(model, sender, payment, outcome->time_ns);
+    for (int i = 0; i < 3 * count; i++) { /* mandates, the payers' rules, the payees' rules */
         const struct model_rule *rule = &model->rules.by_id[model->rules.standing[i % count]];
-        if ((rule->grant.holder != MODEL_NONE) == (i < count) && rule->grant.approvers == 0 &&
-            !fits(model, rule, sender, payment, outcome)) {
+        const int round = rule->grant.holder != MODEL_NONE ? 0 : rule->grant.each_credit ? 2 : 1;
+        if (round != i / count || rule->grant.approvers != 0) {
+            continue;
+        }
+        if (rule->grant.per == PERIOD_BALANCE
+                ? !balance_fits(model, books, rule, whole, payment, posts_at_once, outcome)
+                : !fits(model, rule, sender, payment, outcome)) {
             return false;
         }
     }
@@ -322,7 +448,9 @@ void model_rules_note(struct model *model, int sender, const struct model_paymen
         if (rule->grant.approvers != 0 && is_exceeded(model, rule, sender, payment, time_ns)) {
             continue; /* a rule does not count what its approvers decide */
         }
-        for (uint32_t k = 0; k < payment->legs_count && rule->grant.per != PERIOD_PAYMENT; k++) {
+        const enum period per = rule->grant.per;
+        const bool has_counter = per != PERIOD_PAYMENT && per != PERIOD_BALANCE;
+        for (uint32_t k = 0; k < payment->legs_count && has_counter; k++) {
             if (!counts(model, rule, sender, payment, k, time_ns)) {
                 continue;
             }
@@ -330,9 +458,9 @@ void model_rules_note(struct model *model, int sender, const struct model_paymen
             assert_non_null(rule->spent);
             rule->spent[rule->spent_count++] =
                 (struct model_spent){.place = model->list_count,
-                                     .window = window_of(rule->grant.per, time_ns),
+                                     .window = model_period_end(per, time_ns),
                                      .leg = k,
-                                     .debit = payment->legs[k].debit,
+                                     .account = own_side(rule, &payment->legs[k]),
                                      .amount = payment->legs[k].amount};
         }
     }

@@ -7,7 +7,7 @@
 
 #include "ledger/model/rule.h"
 
-enum { MODEL_RULES = 4000, MODEL_WAIT_RULES = 2 };
+enum { MODEL_RULES = 4000, MODEL_WAIT_RULES = 2, MODEL_EXCEPT_MAX = 8 };
 
 /* As it is asked for; an end has only the id, and an update what it changes. */
 struct model_grant {
@@ -15,6 +15,11 @@ struct model_grant {
     int holder;        /* index of a user; MODEL_NONE: it is a rule */
     int debit, credit; /* an account; MODEL_NONE: all, and left out */
     int currency;      /* MODEL_NONE: all, and no limit */
+    /* With `each_credit`, `credit` can also be MODEL_PAYS_NAMED. MODEL_NONE is then sent as "*",
+     * unless `omits_credit` is set. */
+    bool each_credit, omits_credit;
+    uint32_t except_count;
+    int except[MODEL_EXCEPT_MAX]; /* patterns, as in `pays` */
     u128 max;
     enum period per;
     int64_t until_ns; /* 0: not given */
@@ -28,9 +33,9 @@ struct model_grant {
 
 struct model_spent {
     uint64_t place; /* of its payment in the list of posted ones */
-    int window;
+    int64_t window; /* the end of its period */
     uint32_t leg;
-    int debit;
+    int account; /* whose counter it belongs to */
     u128 amount;
 };
 

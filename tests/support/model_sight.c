@@ -110,7 +110,7 @@ void model_veil(const struct model *model, const struct model_command *command,
     }
     outcome->rows_count = kept;
     outcome->has_expiring = outcome->has_expiring && (seen >> outcome->main & 1) != 0;
-    const bool his_limit = outcome->code == CODE_LIMIT_EXCEEDED &&
+    const bool his_limit = outcome->code == CODE_LIMIT_EXCEEDED && !outcome->of_payee &&
                            model->records[command->payment->id].sender == command->sender;
     if (outcome->code == CODE_CONDITION_FAILED && (outcome->about & ~seen) != 0) {
         outcome->field = FIELD_NONE;

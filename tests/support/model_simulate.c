@@ -6,6 +6,25 @@
 
 /* The accounts that each item's sender saw: a later command of the entry may change that. */
 static uint64_t seen_then[SIMULATE_ITEMS_MAX];
+/* The model's simulation of the first item, if its id is new. */
+static struct model_outcome first_simulated;
+
+static void first_simulate(struct model *model, struct model_command command,
+                           const struct entry_header *header)
+{
+    static struct model_books books;
+    const uint64_t listed = model->list_count;
+    model_outcome_free(&first_simulated);
+    first_simulated = (struct model_outcome){
+        .seq = model->seq + 1, .term = header->term, .time_ns = header->time_ns};
+    if (model->level >= 7 && model->records[command.payment->id].payment == NULL) {
+        books = model->books;
+        command.is_simulated = true;
+        model_judge(model, &books, &command, &first_simulated);
+        model_veil(model, &command, &first_simulated);
+        model_list_cut(model, listed);
+    }
+}
 
 static bool starts_with_expiry(struct reader items)
 {
@@ -38,6 +57,7 @@ struct call *model_simulate(struct model_world *world, const struct model_flight
     if (count == 0) {
         return NULL;
     }
+    first_simulate(&world->model, trial->commands[0], &header);
     struct call *call = call_make(
         trial->mode == REQUEST_ATOMIC ? REQUEST_ATOMIC : REQUEST_INDEPENDENT, real, count);
     (void)driver_simulate(model_one_in(world, 2) ? &world->leader : &world->follower, call,
@@ -109,6 +129,39 @@ static bool has_forbidden(struct reader reader)
     return found;
 }
 
+/* Whether the real payment was refused by a rule that the simulation skips. */
+static bool is_hidden_refusal(const struct model_outcome *expected)
+{
+    return expected->of_payee && expected->rule_veiled && !expected->replayed;
+}
+
+/* The simulation must not reveal that refusal. The model knows the outcome of the first item. */
+static void hidden_refusal_compare(struct model_world *world, const struct model_trial *trial,
+                                   uint32_t item, struct reader *reader)
+{
+    static struct outcome outcome;
+    check_ok(outcome_read(reader, &outcome));
+    assert_true(outcome.code != CODE_LIMIT_EXCEEDED || outcome.subject.size > 0);
+    if (item == 0 && outcome.code != CODE_NOT_ALLOWED) {
+        outcome.term = first_simulated.term;
+        model_compare_outcome(&world->model, &trial->commands[0], &first_simulated, &outcome);
+        world->simulated_past_payee++;
+    }
+}
+
+/* The set of an accepted item's payees whose rules have not counted it in the simulation. */
+static uint64_t uncounted_of(const struct model *model, const struct model_trial *trial,
+                             uint32_t item)
+{
+    const struct model_posted *posted =
+        model_posted_payment(model, trial->commands[item].payment->id);
+    uint64_t payees = 0;
+    for (uint32_t i = 0; model->level >= 7 && posted != NULL && i < posted->legs_count; i++) {
+        payees |= (uint64_t)1 << posted->legs[i].credit;
+    }
+    return payees & ~seen_then[item];
+}
+
 void model_compare_simulation(struct model_world *world, const struct model_flight *flight,
                               struct call *call)
 {
@@ -120,9 +173,20 @@ void model_compare_simulation(struct model_world *world, const struct model_flig
     assert_true(call->request.code == CODE_OK || call->request.code == CODE_BATCH_TOO_LARGE ||
                 (call->request.code == CODE_OVERLOADED && world->reads_count != NULL));
     bool withheld = trial->mode == REQUEST_ATOMIC && has_forbidden(reader);
-    for (uint32_t i = 0; reader_left(&reader) > 0 && !withheld; i++) {
+    for (uint32_t i = 0; trial->mode == REQUEST_ATOMIC && i < trial->count; i++) {
+        withheld = withheld || is_hidden_refusal(&trial->expected[i]);
+    }
+    /* Unlike a client's, these items can have different senders. */
+    uint64_t uncounted = 0;
+    for (uint32_t i = 0; reader_left(&reader) > 0 && !withheld && (uncounted & seen_then[i]) == 0;
+         i++) {
+        if (is_hidden_refusal(&trial->expected[i])) {
+            hidden_refusal_compare(world, trial, i, &reader);
+            break;
+        }
         withheld =
             item_compare(world, seen_then[i], &trial->commands[i], &trial->expected[i], &reader);
+        uncounted |= uncounted_of(&world->model, trial, i);
     }
     call_free(call);
 }

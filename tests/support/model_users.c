@@ -224,6 +224,10 @@ uint64_t model_forced(const struct model *model, const struct model_command *com
 static bool refuse_side(const struct model_payment *whole, enum field side, uint32_t leg,
                         struct model_outcome *outcome)
 {
+    if (whole->follows == FIELD_REFUND || whole->follows == FIELD_RAISE) {
+        outcome->named =
+            1 + (side == FIELD_DEBIT ? whole->legs[leg].debit : whole->legs[leg].credit);
+    }
     return model_refuse(outcome, CODE_NOT_ALLOWED,
                         whole->follows != FIELD_NONE ? whole->follows : side, leg);
 }
@@ -314,8 +318,17 @@ bool model_may_pay(const struct model *model, const struct model_command *comman
         return true;
     }
     model_as_main(whole, &as_main);
-    return may_name(model, user, &as_main, outcome) &&
-           may_pay_legs(model, command, &as_main, outcome);
+    if (!may_name(model, user, &as_main, outcome)) {
+        return false;
+    }
+    if (may_pay_legs(model, command, &as_main, outcome)) {
+        return true;
+    }
+    const struct model_leg *leg = &as_main.legs[outcome->leg];
+    if (outcome->named != 0 && user->role == ROLE_PAY && has_account(user, leg->credit)) {
+        outcome->named = 1 + leg->debit; /* its own account is not what the sender lacks */
+    }
+    return false;
 }
 
 /* ---- what commands do ----------------------------------------------------------------------- */

@@ -63,6 +63,10 @@ struct model_world {
     uint32_t cards_percent; /* of the commands at level 5 come from model_random_cards.c */
     uint64_t operations;    /* payments that were asked for */
     uint64_t compared, simulated, lost, unknown, restarts;
+    uint64_t simulated_past_payee; /* simulations that skipped a rule which refused the payment */
+    uint64_t unknown_tiers;        /* refused, because no rule names them */
+    uint64_t payees_hidden;        /* refusals that were read by a user who cannot see the payee */
+    uint64_t invalid[FIELD_EXCEPT + 1];         /* field_invalid, by field */
     uint64_t ended;                             /* holds, by themselves */
     uint64_t overtaken, put_off, refused_whole; /* requests, items and atomic batches */
     uint64_t capped;                            /* of those batches: the ones that were too large */
@@ -122,6 +126,15 @@ struct model_command model_random_card_period(struct model_world *world);
 /* Draws the items of an atomic batch, each of which follows an earlier one or its original. */
 void model_random_card_chain(struct model_world *world, struct model_command *chain,
                              uint32_t count);
+
+/* ---- model_random_payees.c ----------------------------------------------------------------- */
+
+/* Gives a drawn mandate or rule the fields of feature level 7. A few get a meaningless mix. */
+void model_random_payee_fields(struct model_world *world, struct model_grant *grant);
+/* A `max` for a rule per balance, which its account soon reaches or has just passed. */
+u128 model_random_balance_max(struct model_world *world, const struct model_grant *grant);
+/* Makes a new payment or hold credit an account and debit it too. */
+void model_random_passage(struct model_world *world, struct model_payment *payment);
 
 /* ---- model_engine.c ------------------------------------------------------------------------ */
 
@@ -184,6 +197,8 @@ void model_check_past(struct model_world *world);
 void model_compare_holds(struct model_world *world);
 /* What each rule has left for the account, after a commit of the leader. */
 void model_compare_limits(struct model_world *world, int account);
+/* What each user reads of the payees' rules, and of their refusals in payments and events. */
+void model_check_payees_hidden(struct model_world *world);
 /* What followed a payment: of many. */
 void model_check_followers(struct model_world *world);
 

@@ -64,6 +64,23 @@ static struct model_command rule_of(bool is_each, uint64_t level)
                   .within_seconds = is_each ? 4 : 2}};
 }
 
+static struct model_grant payee_rule_of(int id)
+{
+    const bool is_total = id == OFFICE_RULE_RECEIVED;
+    return (struct model_grant){.id = id,
+                                .holder = MODEL_NONE,
+                                .each_credit = true,
+                                .debit = MODEL_NONE,
+                                .credit = id == OFFICE_RULE_GOLD ? OFFICE_SELLER : MODEL_PAYS_NAMED,
+                                .max = is_total                 ? 4000
+                                       : id == OFFICE_RULE_GOLD ? 100
+                                                                : 500,
+                                .per = is_total ? PERIOD_TOTAL : PERIOD_BALANCE,
+                                .restores = is_total,
+                                .restores_unapproved = is_total,
+                                .tier = id == OFFICE_RULE_GOLD ? TIER_GOLD : 0};
+}
+
 static struct model_command opening(int index, uint64_t level)
 {
     enum {
@@ -237,6 +254,28 @@ static void cards_draw(const struct office *office, uint64_t random, int *sender
     }
 }
 
+static struct model_command payee_change_draw(const struct office *office, uint64_t *random)
+{
+    const int id = OFFICE_RULE_BALANCE + (int)below(random, 3);
+    const struct model_grant first = payee_rule_of(id);
+    if (office->model.rules.by_id[id].seq == 0) {
+        return (struct model_command){.kind = COMMAND_RULE_CREATE, .grant = first};
+    }
+    return (struct model_command){.kind = COMMAND_RULE_UPDATE,
+                                  .grant = {.id = id,
+                                            .has_max = true,
+                                            .max = first.max * (1 + below(random, 6)) / 2,
+                                            .has_counts_forced = true,
+                                            .counts_forced = below(random, 2) == 0}};
+}
+
+/* A balance rule nets the second leg only if the payment needs no approval. */
+static void return_leg_add(struct model_payment *one)
+{
+    const struct model_leg first = one->legs[0];
+    one->legs[1] = (struct model_leg){first.credit, first.debit, MODEL_NONE, first.amount};
+}
+
 static struct model_command card_change_draw(const struct office *office, uint64_t *random,
                                              int64_t time_ns)
 {
@@ -279,6 +318,10 @@ static uint32_t payment_draw(struct office *office, uint64_t *random, int64_t ti
     if (office->model.level >= 5) {
         cards_draw(office, more_random, &office->senders[id], one);
     }
+    if (office->model.level >= 7 && one->follows == FIELD_NONE && one->legs_count == 2 &&
+        office->senders[id] == OFFICE_CLERK) {
+        return_leg_add(one);
+    }
     one->short_form = one->legs_count == 1;
     return ++office->count;
 }
@@ -300,6 +343,8 @@ struct command office_draw(struct office *office, uint64_t random, int64_t time_
             .change = {.user = user - 1, .has_frozen = true, .frozen = frozen}};
     } else if (what >= 97 && office->model.level >= 5) {
         command = card_change_draw(office, &random, time_ns);
+    } else if (what >= 93 && office->model.level >= 7) {
+        command = payee_change_draw(office, &random);
     } else if (what < 35) {
         const int tier = frozen ? TIER_GOLD : MODEL_TIER_EMPTY;
         command = (struct model_command){.kind = COMMAND_ACCOUNT_UPDATE,
@@ -356,6 +401,9 @@ enum code office_run(struct office *office, const struct command *command, int64
         same.account = index_of(&(struct ref){.text = open->id}, model_account_name, 0);
         same.credit =
             (struct model_credit){open->expires_at_ns, OFFICE_SELLER, MODEL_PAYS_ANY, OFFICE_SHOP};
+    } else if (command->kind == COMMAND_RULE_CREATE) {
+        same.grant = payee_rule_of(
+            index_of(&(struct ref){.text = command->rule_create.id}, model_rule_name, 0));
     } else if (command->kind == COMMAND_RULE_UPDATE) {
         const int id = index_of(&(struct ref){.text = command->rule_update.id}, model_rule_name, 0);
         same.grant = model_grant_update(id, command);

@@ -9,6 +9,8 @@
  * refunds and applies only while seller has no tier.
  * From level 5 seller has expiring credit, which shop grants and gets back. Payments are also
  * forced or chained through that credit, holds are lowered, and both rules change.
+ * From level 7 further rules are created on the way. They limit every balance, seller's balance in
+ * a tier, and what each account receives in total. Some payments go there and back.
  */
 #ifndef TESTS_SUPPORT_OFFICE_H
 #define TESTS_SUPPORT_OFFICE_H
@@ -18,7 +20,13 @@
 /* The ledger's numbers. In the model an account has the same index, and a user one less. */
 enum { OFFICE_SELLER = 1, OFFICE_SHOP, OFFICE_FIRST_CREDIT, OFFICE_ACCOUNTS = 32 };
 enum { OFFICE_CLERK = 1, OFFICE_ANNA, OFFICE_BEN, OFFICE_CLEO, OFFICE_FRIEND, OFFICE_BOT };
-enum { OFFICE_RULE_EACH = 1, OFFICE_RULE_TOTAL };
+enum {
+    OFFICE_RULE_EACH = 1,
+    OFFICE_RULE_TOTAL,
+    OFFICE_RULE_BALANCE = 6, /* the mandates have the ids 0 and 5 */
+    OFFICE_RULE_GOLD,
+    OFFICE_RULE_RECEIVED
+};
 enum { OFFICE_PAYMENTS_MAX = 2048, OFFICE_OPENING = 13 };
 
 struct office {

@@ -18,8 +18,8 @@ from piece import TOP, WHOLE_TREE, Piece, Stage
 # Long tests, which start in CI. Those that tests/seeds.txt names run there with its seeds.
 LONG_UNITS = ("model", "scrub", "scrub_old_rows", "scrub_random", "store_keys", "batch_work")
 # Only the release tier runs these under a sanitizer.
-UNSANITIZED_UNITS = (*LONG_UNITS, "model_cards", "model_limits", "store_changes", "level",
-                     "approval", "trail")
+UNSANITIZED_UNITS = (*LONG_UNITS, "model_cards", "model_limits", "model_payees",
+                     "store_changes", "level", "approval", "trail")
 TOPIC_BORDERS = ("", "dj", "missing_", "ro", "~")  # they balance the two lanes of cluster tests
 CI_WALKS = 8  # the newest of the fixed seeds
 UNIT_LINES = lines("*.c", "tests/unit")

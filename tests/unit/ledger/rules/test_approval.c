@@ -14,7 +14,7 @@
 #define SECOND_NS ((int64_t)1000000000)
 #define SELLER    model_account_name(OFFICE_SELLER)
 #define SHOP      model_account_name(OFFICE_SHOP)
-enum { RUNS = 60, ROUNDS = 300, AT_ONCE_MAX = 5, CASES = 21 };
+enum { RUNS = 60, ROUNDS = 300, AT_ONCE_MAX = 5, CASES = 25 };
 
 static struct office office;
 static struct outcome outcome;
@@ -187,7 +187,11 @@ static uint32_t cases_of(uint32_t id)
 {
     const struct model_payment *one = &office.payments[id];
     const struct model_posted *done = model_posted_payment(&office.model, id);
-    const enum code code = office.model.records[id].outcome.code;
+    const struct model_outcome *kept = &office.model.records[id].outcome;
+    const enum code code = kept->code;
+    const bool goes_back = one->follows == FIELD_NONE && one->legs_count == 2 &&
+                           one->legs[0].debit == one->legs[1].credit && !one->legs[0].up_to &&
+                           (code == CODE_OK || kept->per == PERIOD_BALANCE);
     const bool approved = done != NULL && wait_of(id) == PAYMENT_APPROVED;
     const bool cases[] = {
         wait_of(id) == PAYMENT_REFUSED,
@@ -211,7 +215,11 @@ static uint32_t cases_of(uint32_t id)
         approved && done->use_expiring && one->follows == FIELD_REFUND,
         payment_turned_down(wait_of(id)) && one->use_expiring && done->legs_count > 1,
         wait_of(id) == PAYMENT_REFUSED && code == CODE_ACCOUNT_EXPIRED,
-        done != NULL && one->follows == FIELD_LOWER};
+        done != NULL && one->follows == FIELD_LOWER,
+        kept->of_payee && kept->per == PERIOD_TOTAL,
+        kept->of_payee && one->hold_seconds == 0 && goes_back, /* it would wait, so is not netted */
+        kept->spared_by != 0 && goes_back && !one->force && wait_of(id) == PAYMENT_PLAIN,
+        approved && kept->spared_by != 0 && one->follows == FIELD_REFUND};
     static_assert(ARRAY_COUNT(cases) == CASES, "all are counted");
     uint32_t bits = 0;
     for (uint32_t i = 0; i < CASES; i++) {
@@ -225,8 +233,10 @@ static void the_office_agrees_with_its_model(void **state)
     uint64_t random = test_seed();
     uint32_t reached = 0;
     for (uint32_t run = 0; run < RUNS || reached != (1U << CASES) - 1; run++) {
-        assert_true(run < 10 * RUNS);
-        office_open(run % 2 == 0 ? 6 : 3 + run / 2 % 2);
+        if (run == 10 * RUNS) {
+            fail_msg("no run has case %d", __builtin_ctz(~reached));
+        }
+        office_open(run % 3 == 0 ? 6 : run % 3 == 1 ? 7 : 3 + run / 3 % 2);
         for (uint32_t round = 0; round < ROUNDS; round++) {
             round_run(&random);
             if (test_random(&random) % 50 == 0) {
