@@ -4,6 +4,7 @@
 #include "ledger/model/commands.h"
 #include "tests/simulation/cards.h"
 #include "tests/simulation/oracle.h"
+#include "tests/simulation/payees.h"
 
 enum { STANDING_MAX = 6 };
 
@@ -87,13 +88,13 @@ void agents_hire_wallet(struct operation *operation, struct dice *dice)
 static struct model_grant grant_draw(int id, struct dice *dice)
 {
     struct model_grant grant = {.id = id, .debit = MODEL_NONE, .credit = MODEL_NONE};
-    grant.per = (enum period)dice_below(dice, PERIOD_MAX + 1);
+    grant.per = (enum period)dice_below(dice, PERIOD_TOTAL + 1);
     grant.max = dice_below(dice, grant.per == PERIOD_PAYMENT ? 500 : 3000);
     grant.restores = dice_chance(dice, 70);
     if (id == 0) {
         return grant;
     }
-    grant.holder = dice_chance(dice, 30) ? MODEL_NONE : 0;
+    grant.holder = dice_chance(dice, payees_begun() ? 80 : 30) ? MODEL_NONE : 0;
     grant.debit = dice_chance(dice, 30) ? (int)dice_below(dice, ORACLE_ACCOUNTS) : MODEL_NONE;
     grant.credit = dice_chance(dice, 15) ? 0 : MODEL_NONE;
     if (grant.holder == MODEL_NONE) {
@@ -106,21 +107,27 @@ static struct model_grant grant_draw(int id, struct dice *dice)
         grant.until_ns =
             clock_wall_ns(&processes[0].clock) + (int64_t)dice_below(dice, 3 * SECONDS);
     }
+    if (payees_begun()) {
+        payees_fields_draw(dice, &grant);
+    }
     return grant;
 }
 
 static void grant_write(struct buffer *out, const struct model_grant *grant)
 {
     char until[TIME_TEXT_BYTES];
-    write_format(out, ",\"debit\":\"%s\",\"currency\":\"%s\",\"max\":\"%u\",\"per\":\"%s\"",
-                 grant->debit == MODEL_NONE ? "*" : model_account_name(grant->debit),
+    if (grant->debit != MODEL_NONE || !grant->each_credit) {
+        write_format(out, ",\"debit\":\"%s\"", model_pays_name(grant->debit));
+    }
+    payees_fields_write(out, grant);
+    write_format(out, ",\"currency\":\"%s\",\"max\":\"%u\",\"per\":\"%s\"",
                  model_currency_name(grant->currency), (unsigned)grant->max,
                  period_names[grant->per]);
     if (grant->holder != MODEL_NONE) {
         write_format(out, ",\"holder\":\"%s\"", model_user_name(grant->holder));
     }
     if (grant->credit != MODEL_NONE) {
-        write_format(out, ",\"credit\":\"%s\"", model_account_name(grant->credit));
+        write_format(out, ",\"credit\":\"%s\"", model_pays_name(grant->credit));
     }
     write_format(out, "%s%s", grant->restores ? ",\"restores\":true" : "",
                  grant->exempt_forced ? ",\"exempt_forced\":true" : "");
@@ -169,13 +176,24 @@ static void limit_change(struct operation *operation, struct dice *dice)
     write_format(out, "}");
 }
 
+/* Runs are short, so rules for payees are created early. */
+static bool is_starting(void)
+{
+    return payees_begun() && made < STANDING_MAX - 1;
+}
+
+uint32_t agents_change_percent(void)
+{
+    return is_starting() ? 70 : 10;
+}
+
 void agents_change(struct operation *operation, struct dice *dice)
 {
-    if (cards_begun() && made > ended && dice_chance(dice, 30)) {
+    if (!is_starting() && cards_begun() && made > ended && dice_chance(dice, 30)) {
         limit_change(operation, dice);
         return;
     }
-    if (!is_wallet && dice_chance(dice, 30)) {
+    if (!is_starting() && !is_wallet && dice_chance(dice, 30)) {
         key_change(operation);
         return;
     }
@@ -183,12 +201,13 @@ void agents_change(struct operation *operation, struct dice *dice)
         const int account = (int)dice_below(dice, ORACLE_ACCOUNTS);
         operation->method = "account.update";
         operation->sender = agents_wallet(dice);
+        operation->may_be_late = true; /* the rule that names the tier may have ended */
         write_format(&operation->request, "{\"id\":\"%s\",\"tier\":\"%s\"}",
                      model_account_name(account),
                      model_tier(MODEL_TIER_EMPTY + (int)dice_below(dice, 2)));
         return;
     }
-    const bool ends = (int)dice_below(dice, STANDING_MAX) < made - ended;
+    const bool ends = !is_starting() && (int)dice_below(dice, STANDING_MAX) < made - ended;
     const int id = ends ? ended++ : made++;
     assert(id < MODEL_RULES);
     write_format(&operation->request, "{\"id\":\"%s\"", model_rule_name(id));

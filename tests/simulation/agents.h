@@ -18,6 +18,9 @@ bool agents_hired(void);
 /* Does the canonical log have the end of this key? */
 bool agents_key_ended(const struct sender *sender);
 
+/* The share of requests that agents_change should make now. */
+uint32_t agents_change_percent(void);
+
 /* Each fills in method and request. */
 void agents_hire(struct operation *operation, struct dice *dice);
 void agents_hire_wallet(struct operation *operation, struct dice *dice);

@@ -124,6 +124,12 @@ static void judge_refused(const struct attempt *attempt, const struct value *dat
         world_fail("payment %llu is answered with another code than the model's %d",
                    (unsigned long long)number, (int)outcome->code);
     }
+    if (outcome->of_payee &&
+        (!text_is(data, "rule", model_rule_name(outcome->rule)) ||
+         money_of(data, "available") != outcome->available)) { /* the agent sees every account */
+        world_fail("payment %llu exceeds another limit than in the model",
+                   (unsigned long long)number);
+    }
     bool replayed = false;
     if (!value_boolean(value_member(data, "replayed"), &replayed)) {
         world_fail("a refusal does not say whether it is a replay");

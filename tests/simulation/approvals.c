@@ -5,6 +5,7 @@
 #include "tests/simulation/cards.h"
 #include "tests/simulation/door.h"
 #include "tests/simulation/erasures.h"
+#include "tests/simulation/payees.h"
 #include "tests/support/office.h"
 
 #include <string.h>
@@ -21,7 +22,7 @@ static struct {
 void approvals_begin(void)
 {
     begun = true;
-    office_init(&office, cards_begun() ? 5 : 3);
+    office_init(&office, payees_begun() ? 7 : cards_begun() ? 5 : 3);
 }
 
 bool approvals_begun(void)
@@ -73,7 +74,8 @@ void approvals_receive(const char *text)
     struct uuid id;
     const char *at = strstr(text, "\"id\":\"");
     world_say("  %s", text);
-    if (at == NULL || strstr(text, "\"code\":-326") != NULL) {
+    const bool has_unknown_tier = strstr(text, "\"param\":\"tier\"") != NULL;
+    if (at == NULL || (strstr(text, "\"code\":-326") != NULL && !has_unknown_tier)) {
         world_fail("a request was not understood: %s", text);
     }
     at += strlen("\"id\":\"");

@@ -462,7 +462,7 @@ static struct operation *make_any(void)
     if (dice_chance(&dice, options.batches)) {
         return make_batch();
     }
-    if (dice_chance(&dice, options.mandates ? 10 : 0)) {
+    if (dice_chance(&dice, options.mandates ? agents_change_percent() : 0)) {
         struct operation *operation = operation_make(OPERATION_UPDATE);
         agents_change(operation, &dice);
         return operation;

@@ -116,6 +116,9 @@ static void print_command(const struct run_options *run)
     if (run->cards) {
         (void)printf(" --cards");
     }
+    if (run->payees) {
+        (void)printf(" --payees");
+    }
     if (run->erasures) {
         (void)printf(" --erasures");
     }
@@ -229,6 +232,7 @@ static const char *const HELP =
     "  --joins          disks are replaced as well, and two nodes leave and return\n"
     "  --mandates       an agent pays as well, while mandates and rules come and go\n"
     "  --cards          clients also use expiring credit, force, lower and limit changes\n"
+    "  --payees         as --mandates, and rules also limit what accounts receive and hold\n"
     "  --erasures       metadata is written and erased as well; not with --stale-rows\n"
     "  --lost-tails     one node at a time loses acknowledged log writes in a power cut\n"
     "  --stale-rows     one node at a time gets back an older version of a row\n"
@@ -258,16 +262,25 @@ static uint64_t number_of(const char *text)
     return number;
 }
 
-static const struct option KNOWN[] = {
-    {"seed", required_argument, NULL, 's'},     {"seeds", required_argument, NULL, 'c'},
-    {"nodes", required_argument, NULL, 'n'},    {"steps", required_argument, NULL, 'x'},
-    {"trace", no_argument, NULL, 't'},          {"shrink", no_argument, NULL, 'k'},
-    {"joins", no_argument, NULL, 'j'},          {"mandates", no_argument, NULL, 'M'},
-    {"cards", no_argument, NULL, 'C'},          {"erasures", no_argument, NULL, 'e'},
-    {"scenario", required_argument, NULL, 'o'}, {"without", required_argument, NULL, 'w'},
-    {"quiet", no_argument, NULL, 'q'},          {"stop", no_argument, NULL, 'f'},
-    {"stale-rows", no_argument, NULL, 'r'},     {"lost-tails", no_argument, NULL, 'L'},
-    {"help", no_argument, NULL, 'h'},           {NULL, 0, NULL, 0}};
+static const struct option KNOWN[] = {{"seed", required_argument, NULL, 's'},
+                                      {"seeds", required_argument, NULL, 'c'},
+                                      {"nodes", required_argument, NULL, 'n'},
+                                      {"steps", required_argument, NULL, 'x'},
+                                      {"trace", no_argument, NULL, 't'},
+                                      {"shrink", no_argument, NULL, 'k'},
+                                      {"joins", no_argument, NULL, 'j'},
+                                      {"mandates", no_argument, NULL, 'M'},
+                                      {"cards", no_argument, NULL, 'C'},
+                                      {"erasures", no_argument, NULL, 'e'},
+                                      {"scenario", required_argument, NULL, 'o'},
+                                      {"without", required_argument, NULL, 'w'},
+                                      {"quiet", no_argument, NULL, 'q'},
+                                      {"stop", no_argument, NULL, 'f'},
+                                      {"stale-rows", no_argument, NULL, 'r'},
+                                      {"lost-tails", no_argument, NULL, 'L'},
+                                      {"payees", no_argument, NULL, 'P'},
+                                      {"help", no_argument, NULL, 'h'},
+                                      {NULL, 0, NULL, 0}};
 
 static void parse(int argc, char **argv, struct options *options)
 {
@@ -292,7 +305,9 @@ static void parse(int argc, char **argv, struct options *options)
             options->run.erasures = true;
             break;
         case 'M':
+        case 'P':
             options->run.mandates = true;
+            options->run.payees = options->run.payees || option == 'P';
             break;
         case 'L':
             options->run.lost_tails = true;

@@ -61,7 +61,7 @@ struct uuid payment_uuid(uint64_t number);
 uint64_t payment_number(const struct uuid *uuid);
 
 struct oracle_figures {
-    uint64_t entries, payments, elections, terms, compared, expiries;
+    uint64_t entries, payments, elections, terms, compared, expiries, payee_refusals;
     uint64_t last_index, last_hash; /* of the last entry that any node has applied */
 };
 struct oracle_figures oracle_figures(void);

@@ -11,6 +11,7 @@
 #include "tests/simulation/joins.h"
 #include "tests/simulation/operator.h"
 #include "tests/simulation/oracle.h"
+#include "tests/simulation/payees.h"
 #include "tests/simulation/periods.h"
 #include "tests/simulation/scenarios.h"
 #include "tests/simulation/stale.h"
@@ -219,6 +220,29 @@ static void run_faults(const struct run_options *options, struct dice *dice)
     }
 }
 
+static void figures_print(const struct run_options *options, uint32_t nodes)
+{
+    struct oracle_figures figures = oracle_figures();
+    struct clients_figures clients = clients_figures();
+    uint64_t deaths = 0;
+    uint64_t copied = 0;
+    for (uint32_t i = 0; i < nodes; i++) {
+        deaths += processes[i].deaths;
+        copied += processes[i].copies + processes[i].extensions;
+    }
+    (void)printf("seed %llu ok trace %016llx nodes %u time %.1f steps %llu entries %llu payments "
+                 "%llu seq %llu requests %llu attempts %llu unknown %llu elections %llu ends %llu "
+                 "copies %llu joins %llu expiries %llu payee-refusals %llu\n",
+                 (unsigned long long)options->seed, (unsigned long long)world.trace_hash, nodes,
+                 (double)world.now_ns / 1e9, (unsigned long long)world.steps,
+                 (unsigned long long)figures.entries, (unsigned long long)figures.payments,
+                 (unsigned long long)oracle_seq(), (unsigned long long)clients.requests,
+                 (unsigned long long)clients.attempts, (unsigned long long)clients.unknown,
+                 (unsigned long long)figures.elections, (unsigned long long)deaths,
+                 (unsigned long long)copied, (unsigned long long)joins_count(),
+                 (unsigned long long)figures.expiries, (unsigned long long)figures.payee_refusals);
+}
+
 void run_seed(const struct run_options *options, const char *root)
 {
     world.trace = options->trace;
@@ -246,6 +270,9 @@ void run_seed(const struct run_options *options, const char *root)
     if (options->cards) {
         cards_begin();
     }
+    if (options->payees) {
+        payees_begin();
+    }
     if (options->stale_rows) {
         stale_begin(root);
     } else if (options->lost_tails) {
@@ -267,26 +294,7 @@ void run_seed(const struct run_options *options, const char *root)
             world_fail("node %u: LMDB writes past the virtual disk", processes[i].id);
         }
     }
-    if (options->quiet) {
-        return;
+    if (!options->quiet) {
+        figures_print(options, nodes);
     }
-    struct oracle_figures figures = oracle_figures();
-    struct clients_figures clients = clients_figures();
-    uint64_t deaths = 0;
-    uint64_t copied = 0;
-    for (uint32_t i = 0; i < nodes; i++) {
-        deaths += processes[i].deaths;
-        copied += processes[i].copies + processes[i].extensions;
-    }
-    (void)printf("seed %llu ok trace %016llx nodes %u time %.1f steps %llu entries %llu payments "
-                 "%llu seq %llu requests %llu attempts %llu unknown %llu elections %llu ends %llu "
-                 "copies %llu joins %llu expiries %llu\n",
-                 (unsigned long long)options->seed, (unsigned long long)world.trace_hash, nodes,
-                 (double)world.now_ns / 1e9, (unsigned long long)world.steps,
-                 (unsigned long long)figures.entries, (unsigned long long)figures.payments,
-                 (unsigned long long)oracle_seq(), (unsigned long long)clients.requests,
-                 (unsigned long long)clients.attempts, (unsigned long long)clients.unknown,
-                 (unsigned long long)figures.elections, (unsigned long long)deaths,
-                 (unsigned long long)copied, (unsigned long long)joins_count(),
-                 (unsigned long long)figures.expiries);
 }

@@ -18,6 +18,7 @@ struct run_options {
     bool mandates;   /* an agent pays, too */
     bool stale_rows; /* ledgers lose writes */
     bool lost_tails; /* logs do */
+    bool payees;     /* the agent's limits have the fields of feature level 7 */
     bool cards;      /* tests/simulation/cards.h */
     bool erasures;   /* metadata is written and erased */
     bool trace;

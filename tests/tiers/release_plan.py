@@ -133,8 +133,8 @@ def seeds() -> Iterator[Piece]:
                 builds=RELEASE, inputs=SIMULATOR, new_seed=True, seconds=10)
     for name, count, options in (
             ("simulator", 3000, ""), ("stale-rows", 3000, "--stale-rows"),
-            ("lost-tails", 3000, "--lost-tails"), ("cards", 1000, "--cards --mandates"),
-            ("joins", 1000, "--joins")):
+            ("lost-tails", 3000, "--lost-tails"), ("cards", 500, "--cards --mandates"),
+            ("payees", 500, "--cards --payees"), ("joins", 1000, "--joins")):
         yield simulation(f"seeds-{name}", "release", count, options, count / 10)
 
 
