@@ -50,17 +50,21 @@ def http(system: Payledger, load: Workload) -> Result:
             "right": system.stored() - before >= done["requests"]}
 
 
-def under_limits(system: Payledger, load: Workload) -> Result:
+def under_limits(system: Payledger, load: Workload, *more: limits.Call) -> Result:
     """The load with an API key, under the guide's rules. Each account is a customer and a seller.
     Later rounds repeat the set-up, which changes nothing."""
     leader = system.ready()
-    for method, params in limits.guide("bench-*", "bench-*"):
+    for method, params in (*limits.guide("bench-*", "bench-*"), *more):
         call(system, leader, method,
              params | {"currency": "BENCH"} if "currency" in params else params)
     result = system.run(load, env={"PAYLEDGER_BENCH_KEY": limits.KEY})
     if result["refused"] > result["overloaded"]:
         raise workspace.Failed("payments were refused although they are within all limits")
     return result
+
+
+def under_balance_rule(system: Payledger, load: Workload) -> Result:
+    return under_limits(system, load, limits.rule("most", "*", "bench-*", "balance", each="credit"))
 
 
 def pay_then_list(system: Payledger, load: Workload) -> Result:

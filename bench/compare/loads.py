@@ -27,6 +27,7 @@ class Load:
     against_itself: bool = False
     # Without --against, the other side of its pairs is another cluster without the driver.
     against_plain: bool = False
+    plain_driver: Callable[[Payledger, Workload], Result] | None = None  # of that other cluster
     round_trip_ms: float = 0  # between any two nodes; the same for a whole group
     flush_ms: int = 0  # added to every flush; the same for a whole group
     once_s: int = 0  # one round of so many seconds, instead of several short ones
@@ -59,6 +60,13 @@ def payers(name: str, accounts: int, warm_up_s: int) -> Load:
                 after=dataclasses.replace(workload, seconds=warm_up_s))
 
 
+def payees(name: str, accounts: int, warm_up_s: int) -> Load:
+    """The same with a balance rule, against a cluster without that rule."""
+    return dataclasses.replace(payers(name, accounts, warm_up_s), driver=drivers.under_balance_rule,
+                               what=f"`limits` and a balance rule, {accounts:,} payers",
+                               plain_driver=drivers.under_limits)
+
+
 READ_LOADS = (
     Load("read", "1 client reads balances", "reads", pool(1, LEADER + READS)),
     Load("read-8", "8 clients read balances", "reads", pool(8, READS)),
@@ -86,6 +94,9 @@ LOADS = (
     payers("limits", FULL.accounts, 2),
     payers("limits-200k", 200_000, 15),
     payers("limits-1m", MILLION, 60),
+    payees("balance", FULL.accounts, 2),
+    payees("balance-200k", 200_000, 15),
+    payees("balance-1m", MILLION, 60),
     Load("used", "`full` after 8 s of orders, random ids", "used", FULL,
          after=dataclasses.replace(ORDERS, accounts=FULL.accounts, seconds=8)),
     # It comes first in its group, and fills the account cache for the other two.

@@ -32,7 +32,10 @@ ACTIONS = ("pay", "hold", "sweep", "refund", *ON_HOLDS)
 RULES: dict[str, dict[str, Any]] = {
     "payment": {"per": "payment"}, "daily": {}, "restoring": {"restores": True},
     "approvers": {"approvers": [f"approver-{number}" for number in range(8)], "need": 1},
-    "uncovering": {}}
+    "uncovering": {}, "receiving": {"each": "credit", "restores": True},
+    "balance": {"each": "credit", "per": "balance"},
+    "excepting": {"each": "credit", "per": "balance",
+                  "except": [f"{OWNER}:{'x' * 48}:none{number}:*" for number in range(8)]}}
 
 
 class Mix(NamedTuple):

@@ -56,7 +56,8 @@ def run(space: workspace.Workspace, makers: dict[str, Callable[..., Any]], wante
                 systems[which].start()
                 systems[which].pause()
             for load in group:
-                sides = [(which, system, None if is_plain and which == OTHER else load.driver)
+                sides = [(which, system,
+                          load.plain_driver if is_plain and which == OTHER else load.driver)
                          for which, system in systems.items()]
                 if load.against_itself:
                     sides = [(OURS, systems[OURS], load.driver), (OTHER, systems[OURS], None)]

@@ -46,6 +46,8 @@ HIDING = {
     "walks": Mix("release", legs=4, rules=1, raises=70),
     "counters": SPREAD._replace(action="raise", rules=6),
     "rules": Mix("raise", legs=4, rules=24),
+    "balances": Mix(items=1000, legs=64, payees=64, rules=64, rule="balance"),
+    "exceptions": Mix(legs=3, payees=3, rules=16, rule="excepting", long=True),
     "accounts": HEAVY, "metadata": HEAVY._replace(payers=2048, payees=2048, rules=3),
     "lowerings": HEAVY._replace(action="lower", legs=4, mandates=3, raises=1, lowerings=3),
     "restored": HEAVY._replace(legs=3, rules=3, raises=2),

@@ -122,7 +122,7 @@ async def the_command_line_has_all_options(run):
                    "--tier", "gold", "--restores", "--exempt-forced").stdout
     assert "tier gold, restores, exempts forced refunds" in made, made
     assert 'or use "gold"' in \
-        cli.run("account", "update", alice, "--tier", "Gold", status=USAGE).stderr
+        cli.run("account", "update", alice, "--tier", "Gold", status=REFUSED).stderr
     assert cli.run("account", "update", alice, "--tier", "gold").stderr == ""
     late = cli.json("pay", cli.bank, alice, money(200), "--effective-at", "2025-12-31")["id"]
     assert "effective at: 2025-12-31T00:00:00 UTC" in cli.run("payment", "get", late).stdout

@@ -40,6 +40,65 @@ static void apart_post(uint64_t user)
     posted_check(user, APART, APART);
 }
 
+/* Fills the ledger with rules on what the payees of payments_fill receive. */
+static void credit_rules_make(uint32_t count, enum period per, uint32_t exceptions)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        char id[16];
+        (void)snprintf(id, sizeof(id), "app:l%u", limits_count++);
+        struct command rule = make_rule(id, "*", (u128)PLENTY * PLENTY, per);
+        rule.rule_create.each_credit = true;
+        rule.rule_create.credit = TEXT("*");
+        for (struct patterns *except = &rule.rule_create.except; except->count < exceptions;) {
+            except->list[except->count++] = TEXT("app:none:*");
+        }
+        EXPECT(NOBODY, rule, OK);
+    }
+}
+
+/* Each leg has a payee of its own, so a balance rule passes over the legs for each of them. */
+static void wide_fill(uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        items[i] = pay("app:0", others[0], 10);
+        for (uint32_t leg = 1; leg < LEGS_MAX; leg++) {
+            add_leg(&items[i], "app:0", others[leg], 10);
+        }
+    }
+}
+
+static void balance_rules_are_work_without_a_counter(void **state)
+{
+    (void)state;
+    payers_open(FULL);
+    others_open(LEGS_MAX);
+    credit_rules_make(2, PERIOD_BALANCE, 0);
+    payments_fill(FULL, 1);
+    posted_check(APP, FULL, FULL);
+    credit_rules_make(IN_FORCE_MAX - 2, PERIOD_BALANCE, 0);
+    wide_fill(10);
+    posted_check(APP, 10, 10);
+    wide_fill(20);
+    refused_check(APP, 20);
+}
+
+static void exceptions_are_work(void **state)
+{
+    (void)state;
+    payers_open(FULL);
+    credit_rules_make(40, PERIOD_PAYMENT, EXCEPTIONS_MAX);
+    payments_fill(FULL, 1);
+    refused_check(APP, FULL);
+    for (uint32_t i = 0; i < 40; i++) {
+        char id[16];
+        (void)snprintf(id, sizeof(id), "app:l%u", i);
+        EXPECT(NOBODY, make_rule_end(id), OK);
+    }
+    credit_rules_make(40, PERIOD_PAYMENT, 0);
+    payments_fill(FULL, 1);
+    posted_check(APP, FULL, FULL);
+}
+
 static void five_thousand_items_of_five_legs_fit_with_one_date(void **state)
 {
     (void)state;
@@ -179,6 +238,8 @@ static void raised_holds_pay_for_their_accounts(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(five_thousand_items_of_five_legs_fit_with_one_date),
+                                       TEST(balance_rules_are_work_without_a_counter),
+                                       TEST(exceptions_are_work),
                                        TEST(the_names_of_an_aborted_batch_count),
                                        TEST(references_count_if_they_must_be_normalized),
                                        TEST(raised_holds_pay_for_their_accounts),

@@ -26,6 +26,25 @@ static void each_month_ends_where_the_next_begins(void **state)
     assert_int_equal(period_resets_ns(PERIOD_TOTAL, 0), INT64_MAX);
 }
 
+static void weeks_begin_on_monday_and_years_in_january(void **state)
+{
+    (void)state;
+    const int64_t day_ns = INT64_C(86400) * 1000000000;
+    int64_t week_ns = INT64_MAX;
+    int64_t year_ns = INT64_MAX;
+    for (int64_t day = TIME_NS_MAX / day_ns; day >= 0; day--) {
+        for (int64_t time_ns = day * day_ns; time_ns / day_ns == day; time_ns += day_ns - 1) {
+            assert_int_equal(period_resets_ns(PERIOD_WEEK, time_ns), week_ns);
+            assert_int_equal(period_resets_ns(PERIOD_YEAR, time_ns), year_ns);
+        }
+        struct tm date;
+        assert_non_null(gmtime_r(&(time_t){day * 86400}, &date));
+        week_ns = date.tm_wday == 1 ? day * day_ns : week_ns;
+        year_ns = date.tm_yday == 0 ? day * day_ns : year_ns;
+    }
+    assert_int_equal(period_resets_ns(PERIOD_BALANCE, 0), INT64_MAX);
+}
+
 static void an_end_belongs_to_what_comes_after_it(void **state)
 {
     (void)state;
@@ -41,6 +60,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_month_ends_where_the_next_begins),
+        cmocka_unit_test(weeks_begin_on_monday_and_years_in_january),
         cmocka_unit_test(an_end_belongs_to_what_comes_after_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,7 @@
 /* Which tiers an account can get, and what the refusal lists. */
 #include "ledger/rules/tiers/tier.h"
 
+#include "ledger/model/level.h"
 #include "tests/support/limit_rig.h"
 
 #include <stdio.h>
@@ -36,9 +37,15 @@ static void unknown(struct command command, const char *known)
     assert_int_equal(driver_seq(&driver), seq);
 }
 
+static void level_raise(uint32_t level)
+{
+    EXPECT(NOBODY, ((struct command){.kind = COMMAND_LEVEL_RAISE, .level_raise.to = level}), OK);
+}
+
 static void only_a_rule_that_covers_the_account_names_its_tiers(void **state)
 {
     (void)state;
+    level_raise(LEVEL_PAYEES);
     EXPECT(ADMIN, make_currency("CHF", 2), OK);
     EXPECT(ADMIN, make_rule("ceiling", "*", 100, PERIOD_DAY), OK);
     EXPECT(ADMIN, opening("c:1", "EUR", "any"), OK);
@@ -63,9 +70,11 @@ static void only_a_rule_that_covers_the_account_names_its_tiers(void **state)
 static void a_stored_tier_stays_and_retries_replay(void **state)
 {
     (void)state;
+    level_raise(LEVEL_ADVICE);
+    EXPECT(ADMIN, tier_rule("a", "*", "basic"), OK);
     EXPECT(ADMIN, opening("c:1", "EUR", "old"), OK);
     EXPECT(ADMIN, retier("alice", "old"), OK);
-    EXPECT(ADMIN, tier_rule("a", "*", "basic"), OK);
+    level_raise(LEVEL_PAYEES);
     EXPECT(ADMIN, opening("c:1", "EUR", "old"), OK);
     assert_true(outcome.replayed);
     EXPECT(ADMIN, retier("alice", "old"), OK);
@@ -84,6 +93,7 @@ static void a_stored_tier_stays_and_retries_replay(void **state)
 static void a_long_list_is_cut_between_two_tiers(void **state)
 {
     (void)state;
+    level_raise(LEVEL_PAYEES);
     for (int i = 0; i < IN_FORCE_MAX; i++) {
         char name[TIER_BYTES_MAX + 1];
         (void)snprintf(name, sizeof(name), "%0*d", TIER_BYTES_MAX, i);
