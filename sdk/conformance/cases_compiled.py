@@ -122,3 +122,9 @@ async def an_empty_key_variable_is_an_error_unless_a_key_is_given(t):
 async def a_lack_of_heap_ends_no_client(t):
     command = t.target.command or await t.world.command("java")
     await run(*command[:-1], "payledger.HeapChecks", seconds=240, env=t.world.environment())
+
+
+@case(lambda target: target.language == "java")
+async def no_lock_can_freeze_virtual_threads(t):
+    command = t.target.command or await t.world.command("java")
+    await run(*command[:-1], "payledger.PinningChecks", seconds=240, env=t.world.environment())

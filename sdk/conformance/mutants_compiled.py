@@ -188,6 +188,9 @@ MUTANTS = {
     "an_error_of_the_batch_applies_to_every_item": [
         ("unknown applies to every item", "go-http | lane.go | !e.Data.isRecorded(false) | false",
          "java-http | Flight.java | !Boolean.FALSE.equals(error.data().recorded()) | false")],
+    "no_lock_can_freeze_virtual_threads": [
+        ("a callback is queued in a monitor", "java-http | Threads.java | synchronized (task) | "),
+        ("Jackson decodes in a monitor", "java-http | Json.java | synchronized (json) | ")],
     "the_tests_of_the_language_pass": [
         ("an empty slice is sent", "go-http | json.go | .IsNil() | .Len() == 0"),
         ("results are decoded exactly", 'go-http | scan.go | !s.accept("0") | true',

@@ -144,7 +144,9 @@ final class Json {
 
   static <T> T bind(JsonNode json, Class<T> type) {
     try {
-      return MAPPER.treeToValue(json, type);
+      synchronized (json) { // Jackson 2.17 and later can wait for a lock here; see Threads
+        return MAPPER.treeToValue(json, type);
+      }
     } catch (IOException e) {
       throw new IllegalArgumentException("not a " + type.getSimpleName() + ": " + e, e);
     }

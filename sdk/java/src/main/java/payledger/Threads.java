@@ -13,7 +13,14 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** The threads that all clients share. Each one ends when it has been idle for a while. */
+/**
+ * The threads that all clients share. Each one ends when it has been idle for a while.
+ *
+ * <p>The library waits for the locks of these pools, and for Jackson's, inside its monitors. A
+ * thread of the application must therefore take those locks only inside some monitor. Before Java
+ * 24, a virtual thread keeps its carrier in a monitor and while it waits for one. A virtual thread
+ * that gave up its carrier to wait for such a lock could find none free when its turn came.
+ */
 final class Threads {
   /** The longest wait for a thread or callback of the application that holds up other calls. */
   static final long STALL_MS = 50;
@@ -112,9 +119,11 @@ final class Threads {
    */
   static void callBack(Runnable task) {
     try {
-      DUE.add(task);
-      CALLBACKS.execute(Threads::runDue);
-      watch(1);
+      synchronized (task) { // only to keep the carrier; see the class comment
+        DUE.add(task);
+        CALLBACKS.execute(Threads::runDue);
+        watch(1);
+      }
     } catch (VirtualMachineError | RejectedExecutionException e) {
       // This thread may be serving another call, which must not fail.
     }
