@@ -98,6 +98,28 @@ for step in ("__init__", "start"):
 
 
 @case(lambda target: target.sync)
+async def a_finalizer_can_call_at_exit(t):
+    """Before Python 3.12, a thread that is started then never runs, and Thread.start waits."""
+    nodes = ",".join(t.ledger.urls("http"))
+    for host in ("localhost", "127.0.0.1"):  # a look-up needs a thread, and so does a measurement
+        assert await t.script(f"""
+from payledger import Client
+
+class Late:
+    client = Client()
+
+    def __del__(self):
+        for _ in range({REPLIES_MIN + 1}):
+            self.client.ledger.info()
+        self.client.close()
+        print("called")
+
+late = Late()
+print("exiting", flush=True)
+""", exit_seconds=30, PAYLEDGER_NODES=nodes.replace("127.0.0.1", host)) == "exiting\ncalled\n"
+
+
+@case(lambda target: target.sync)
 async def a_failed_look_up_is_a_failed_attempt(t):
     assert await t.script("""
 import os, socket, threading

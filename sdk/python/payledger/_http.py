@@ -8,6 +8,7 @@ import ipaddress
 import selectors
 import signal
 import socket
+import sys
 import threading
 import time
 from typing import Any, Callable
@@ -30,6 +31,13 @@ def _left(deadline: float) -> float:
     return seconds
 
 
+def start_thread(thread: threading.Thread) -> None:
+    """Raises at exit, as Python 3.12 does. Earlier versions wait for a thread that never runs."""
+    if sys.is_finalizing():
+        raise RuntimeError("cannot start a thread while the interpreter exits")
+    thread.start()
+
+
 def _resolve(host: str, port: int, deadline: float) -> list[Any]:
     """getaddrinfo has no timeout, so a name is looked up in a short-lived thread."""
     found: list[Any] = []
@@ -46,7 +54,7 @@ def _resolve(host: str, port: int, deadline: float) -> list[Any]:
     except ValueError:
         try:
             thread = threading.Thread(target=look_up, name="payledger-resolve", daemon=True)
-            thread.start()
+            start_thread(thread)
         except Exception:  # no thread can start, so only the resolver's own timeout applies
             look_up()
         else:

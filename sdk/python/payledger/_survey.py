@@ -15,7 +15,7 @@ import time
 import weakref
 from dataclasses import dataclass, field
 
-from ._http import WAKE_READER, Connection
+from ._http import WAKE_READER, Connection, start_thread
 from ._settings import Settings
 
 SAMPLES = 5  # on one connection; the fastest counts
@@ -62,7 +62,7 @@ class Survey:
         _surveys[id(self)] = self
         try:
             for thread in self.threads:
-                thread.start()
+                start_thread(thread)
         except Exception:  # no thread can start
             self.stop()
 
