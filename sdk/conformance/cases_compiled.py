@@ -47,6 +47,17 @@ async def does_not_compile(t, project, command):
     return await run("sh", "-c", f"! {command} 2>&1", cwd=project, env=t.world.environment())
 
 
+async def install_go_workspace(t, top, recipe, program, line, **environment):
+    """Vendored workspaces: one whose root is above the module, and one whose root is the module."""
+    for project, root in ((top / "above/shop", ".."), (top / "same", ".")):
+        start, finish = ("", "") if project.exists() else (
+            f'go mod init shop; go -C {root} work init "$PWD"', "go work vendor")
+        project.mkdir(parents=True, exist_ok=True)
+        (project / "main.go").write_text(program)
+        await prints_as_documented(t, line, program, f"{start}\n{recipe}{finish}\ngo run .",
+                                   project, GOWORK="", **environment)
+
+
 async def install_go(t, top, repository, _version, line):
     program = readme_program(t, "}\n").replace('"fmt"', '"errors"\n"fmt"')
     archive = top / "payledger-go.tar.gz"
@@ -61,6 +72,9 @@ async def install_go(t, top, repository, _version, line):
             await prints_as_documented(
                 t, line, program, f"{start}\n{recipe}go mod tidy\n{finish}\n{INTO_A_CLONE}"
                 "go build ./...; go run .", project, REPO=repository.as_uri(), ARCHIVE=str(archive))
+        if "vendor" in await compiled.go(run, top, "help", "work"):  # since Go 1.22
+            await install_go_workspace(t, top / f"workspace{number}", recipe, program, line,
+                                       REPO=repository.as_uri(), ARCHIVE=str(archive))
     (project / "main.go").write_text(program.replace("Units(5000)", "Units(19.99)"))
     assert re.search("19.99.*int64", await does_not_compile(t, project, "go build"))
 
