@@ -101,9 +101,14 @@ async def install_each_way(t, prepare, pay):
             project.mkdir(exist_ok=True)
             output = await run("sh", "-ec", f'{prepare}\n{recipe}{pay} "$0"',
                                PAY_PYTHON if t.target.python else PAY_JS, seconds=240, cwd=project,
-                               env=environment)
+                               env={**environment, "npm_config_ignore_scripts":
+                                    "false" if "git+" in recipe else "true"})
             assert output.splitlines()[-1].startswith(f"posted {project}/"), output
             assert "".join(re.findall("library: .*", output)) == line, (recipe, line, output)
+    if not t.target.python:  # without scripts, npm cannot build a package from git
+        (top / "unbuilt").mkdir()
+        await run("sh", "-c", '! sh -ec "$0"', f"{prepare}\n{recipes[-1]}", seconds=240,
+                  cwd=top / "unbuilt", env={**environment, "npm_config_ignore_scripts": "true"})
     return repository, project
 
 
