@@ -25,7 +25,8 @@ SCHEMA_VERSION, VERSION_PREFIX = 1, "payledger-connect schema version "
 # shutdown or cancellation, and I/O.
 TRANSIENT = ("08", "25", "40", "53", "55006", "55P03", "57", "58030")
 READ_ONLY = "25006"
-# libpq gives no SQLSTATE for a rejected login.
+# libpq gives no SQLSTATE for a rejected login. In other words or another language, it cannot be
+# told from a lack of connection slots, so it is retried for FAILING_SECONDS_MAX.
 LOGIN_REJECTED = re.compile("authentication failed|no password supplied|pg_hba.conf|does not exist|"
                             "not permitted to log in|permission denied for database")
 CONNECTION_DEFAULTS = {"application_name": "payledger-connect", "connect_timeout": "15",
@@ -209,6 +210,12 @@ def can_pass(error: psycopg.Error, has_worked: bool) -> bool:
     return has_worked if error.sqlstate == READ_ONLY else error.sqlstate.startswith(TRANSIENT)
 
 
+def server_rejected(error: psycopg.Error, conninfo: str) -> bool:
+    """Whether a connection failed although the server runs. libpq's ping needs no login."""
+    return not isinstance(error, psycopg.errors.ConnectionTimeout) and \
+        psycopg.pq.PGconn.ping(conninfo.encode()) == psycopg.pq.Ping.OK
+
+
 def run(client: Client, options: Namespace) -> int:
     if not (options.schema.isprintable() and 0 < len(options.schema.encode()) <= NAME_BYTES_MAX):
         raise Failure(f"--schema must have 1 to {NAME_BYTES_MAX} bytes of printable text")
@@ -237,7 +244,10 @@ def run(client: Client, options: Namespace) -> int:
                 raise Failure(message, UNREACHABLE) from None
             if not can_pass(error, has_worked):
                 raise Failure(message, FAILED) from None
-            rejected = error.sqlstate is not None and not (copy and copy.advanced)
+            if error.sqlstate is None:
+                rejected = copy is None and server_rejected(error, conninfo)
+            else:
+                rejected = not (copy and copy.advanced)
         if not rejected:
             failing_since = None
         elif failing_since is None:

@@ -423,6 +423,26 @@ class Full(Case):
             self.assertIn("planted", copier.log().splitlines()[-1])
             self.assertEqual("reconnecting" in copier.log(), retried)
 
+    def test_a_login_that_is_rejected_in_unknown_words_is_not_retried_for_ever(self):
+        self.new_ledger()
+        open_books(self.client)
+        self.query("CREATE DATABASE shut")
+        copier = self.start("postgres", f"{self.server.conninfo} dbname=shut", patch=(
+            "from payledger_connect import postgres; import re; "
+            "postgres.LOGIN_REJECTED = re.compile('in no message'); "
+            "postgres.FAILING_SECONDS_MAX = 0.1"))
+        copier.wait_log("copying")
+        self.query("ALTER DATABASE shut ALLOW_CONNECTIONS false")
+        self.server.kill()
+        try:
+            pay(self.client)
+            wait_until("retries while the server is down",
+                       lambda: copier.log().count("reconnecting") >= 4)
+        finally:
+            self.server.start()
+        self.assertEqual(copier.wait(), 1)
+        self.assertRegex(copier.log().splitlines()[-1], '"shut" is not .* giving up')
+
     def test_what_would_spoil_the_copy_is_fatal(self):
         self.new_ledger()
         open_books(self.client)
