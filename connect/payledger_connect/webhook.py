@@ -131,8 +131,11 @@ class State:
 def retry_after(value: str) -> float:
     """The seconds that a Retry-After header asks for. It has a number or a date."""
     try:
-        seconds = float(value) if value.strip().isdigit() else \
-            parsedate_to_datetime(value).timestamp() - time.time()
+        if value.strip().isdigit():
+            seconds = float(value)
+        else:
+            date = parsedate_to_datetime(value)
+            seconds = date.replace(tzinfo=date.tzinfo or timezone.utc).timestamp() - time.time()
     except (TypeError, ValueError, OverflowError):
         return 0
     return min(seconds, RETRY_AFTER_SECONDS_MAX)

@@ -262,6 +262,16 @@ class Basic(WebhookCase):
         self.assertEqual([retry_after(one) for one in ("7", "9" * 400, "soon")], [7, 3600, 0])
         self.assertAlmostEqual(retry_after(formatdate(time.time() + 600, usegmt=True)), 600, -2)
 
+    def test_a_retry_after_date_without_a_zone_is_in_utc(self):
+        later = time.time() + 600
+        self.addCleanup(time.tzset)
+        for zone in ("EAST-9", "WEST+5"):
+            with mock.patch.dict(os.environ, TZ=zone):
+                time.tzset()
+                for date in (time.asctime(time.gmtime(later)), formatdate(later),
+                             formatdate(later, localtime=True)):
+                    self.assertAlmostEqual(retry_after(date), 600, delta=100, msg=date)
+
     def test_the_documented_receiver_verifies_and_drops_repeats(self):
         page = (TOP / "docs/guides/webhooks.md").read_text()
         (self.folder / "receiver.mjs").write_text(re.search(r"(?s)```js.*?\n(.*?)```", page)[1])
