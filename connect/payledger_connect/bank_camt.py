@@ -56,7 +56,7 @@ TEXT_FIELDS = ("end_to_end", "creditor", "text", "bank", "other")  # the most sp
 class Record:
     """The values of one statement, balance, entry or detail."""
 
-    def __init__(self, line: int) -> None:
+    def __init__(self, line: int | str) -> None:
         self.line = line
         self.values: dict[str, list[str]] = {}
 
@@ -91,7 +91,7 @@ class Reader(ContentHandler):
         self.chosen: bool | None = None  # whether this statement is wanted
         self.namespace: str | None = None
         self.status_reported = False
-        self.statements = self.markup_bytes = 0
+        self.statements = self.markup_bytes = self.record_line = 0
 
     def read(self, file: IO[bytes]) -> None:
         try:
@@ -126,9 +126,15 @@ class Reader(ContentHandler):
         self.paths.append(path)
         self.text, self.markup_bytes = "", 0
         if path in RECORDS:
-            self.records[path] = Record(self.parser.getLineNumber())
+            self.records[path] = Record(self.place())
         elif name[1] == "Amt":
             self.unit = attributes.get((None, "Ccy"), "").strip().upper()
+
+    def place(self) -> int | str:
+        """Where a record starts. No two get the same, because equal places mark a group."""
+        previous, self.record_line = self.record_line, self.parser.getLineNumber()
+        return self.record_line if self.record_line != previous else \
+            f"{self.record_line} col {self.parser.getColumnNumber() + 1}"
 
     def characters(self, content: str) -> None:
         self.markup_bytes = 0

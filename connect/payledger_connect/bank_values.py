@@ -34,7 +34,7 @@ _DATE = re.compile(r"(\w+)([-/.]|,? |\. )(\w+)(?:[-/.]|,? |\. )([0-9]+)\.?"
 
 class Line(NamedTuple):
     """One booking. A positive amount is money that came in."""
-    number: int  # the line of the file
+    number: int | str  # the line of the file, with the column if bookings can share that line
     day: date
     amount: int
     texts: list[str]  # its references and texts, the most specific first
@@ -96,9 +96,10 @@ def read_amount(text: str, currency: str, scale: int, *, mark: str | None, usual
     padded = not decimals and whole.startswith("0") and whole != "0"
     if padded or not (_WHOLE.fullmatch(whole) or (decimals and not whole)) or \
             (mark and mark in whole):
+        point = (mark or ".") if scale else ""
         raise ValueError("a spreadsheet may have rounded it: format the column as a number"
                          if re.search("[0-9][eE][-+]?[0-9]", text) else
-                         f"it is not a number of {currency} like -19{mark or '.'}99")
+                         f"it is not a number of {currency} like -19{point}99")
     if ambiguous:
         raise ValueError("the separator could mark thousands or decimals: use --decimal-mark")
     amount = minor_units(re.sub("[^0-9]", "", whole), decimals, scale)

@@ -1,5 +1,6 @@
 """Reconciliation against statements with planted differences, and the rules for bank files."""
 import os
+import re
 import subprocess
 from datetime import date
 
@@ -311,6 +312,8 @@ class Basic(BankCase):
         for text in ("--5.00", "-5.00-", "(-5.00)", "5.00 DR", "$5.00", "", "-", "5€00"):
             with self.assertRaises(ValueError, msg=text):
                 read_amount(text, "EUR", 2, mark=None, usual=None, major_units=True)
+        with self.assertRaisesRegex(ValueError, "not a number of JPY like -1999"):
+            read_amount("12.50 USD", "JPY", 0, mark=None, usual=None, major_units=True)
         for text, order in (("2026-02-01", "mdy"), ("20260201", None), ("2026/2/1 9:30", None),
                             ("2026-02-01T23:59:59-05:00", None), ("1.2.26", None),
                             ("1 Feb 2026", None), ("February 1, 2026", "dmy"), ("01-FEB-26", "dmy"),
@@ -335,6 +338,19 @@ class Basic(BankCase):
         with_fee = camt(statement("1479.50", entry("1479.50", details=details), last=17))
         self.assertEqual(self.verdicts(with_fee)[2:],
                          [("bank_only", "-1.00", ""), ("ledger_only", "", "early")])
+
+    def test_camt_rows_share_a_bank_line_only_within_a_group(self):
+        def bank_lines(content):
+            done = self.connect(*self.command(content), status=1)
+            return [row["bank_line"] for row in done.rows() if row["bank_line"]]
+
+        parts = ['<Amt Ccy="EUR">3</Amt>', '<Amt Ccy="EUR">4</Amt>']
+        content = camt(statement(15, entry(1), entry(2), entry(12, details=parts)))
+        self.assertEqual(bank_lines(content)[:2], ["4", "5"])
+        self.assertEqual(len(set(bank_lines(content))), 5)
+        content = content.replace("\n", "")
+        self.assertCountEqual(bank_lines(content), [
+            f"1 col {found.start() + 1}" for found in re.finditer("<Ntry>|<TxDtls>", content)])
 
     def test_a_bad_camt_file_names_its_cause(self):
         for content, cause in (
