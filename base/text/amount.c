@@ -67,6 +67,21 @@ static size_t space_size(struct text text, size_t at)
     return 0;
 }
 
+static bool has_symbol(struct text text)
+{
+    for (size_t at = 0; at < text.size; at++) {
+        if (text.data[at] != '$' && (uint8_t)text.data[at] < 0x80) {
+            continue;
+        }
+        const size_t space = space_size(text, at);
+        if (space == 0) {
+            return true;
+        }
+        at += space - 1;
+    }
+    return false;
+}
+
 /* Where the decimal mark is; text.size if there is none, and SIZE_MAX if that is ambiguous. */
 static size_t mark_find(struct text text, uint8_t scale, enum amount_mark mark)
 {
@@ -138,6 +153,9 @@ enum amount_error amount_typed(struct text text, uint8_t scale, enum amount_mark
     if (text.size > 1 && text.data[0] == '+') {
         text = (struct text){text.data + 1, text.size - 1};
     }
+    if (has_symbol(text)) {
+        return AMOUNT_SYMBOL;
+    }
     if (text.size == 0 || text.size > TYPED_BYTES_MAX || !json_is_digit(text.data[text.size - 1])) {
         return AMOUNT_SYNTAX;
     }
@@ -152,7 +170,7 @@ enum amount_error amount_typed(struct text text, uint8_t scale, enum amount_mark
         return AMOUNT_SYNTAX;
     }
     if (found == SIZE_MAX) {
-        return AMOUNT_AMBIGUOUS;
+        return scale == 0 ? AMOUNT_GROUPED : AMOUNT_AMBIGUOUS;
     }
     if (size == 0) {
         plain[size++] = '0';
@@ -175,10 +193,15 @@ const char *amount_error_text(enum amount_error error)
         return "fine";
     case AMOUNT_SYNTAX:
         return "an amount must be digits with at most one decimal point, like 19.99";
+    case AMOUNT_SYMBOL:
+        return "an amount must be a number without a currency sign or other symbol";
     case AMOUNT_TOO_PRECISE:
         return "more decimals than the currency has";
     case AMOUNT_AMBIGUOUS:
         return "the separator could mark thousands or decimals: write it like 1500.00 or 1.5";
+    case AMOUNT_GROUPED:
+        return "the separator could mark thousands or decimals: write a whole number without it, "
+               "like 1500";
     case AMOUNT_TOO_LARGE:
         return "too large: an amount must be below 2^112 minor units";
     }

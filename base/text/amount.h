@@ -13,8 +13,10 @@
 enum amount_error {
     AMOUNT_OK,
     AMOUNT_SYNTAX,      /* not digits with at most one point */
+    AMOUNT_SYMBOL,      /* it has a currency sign, or another character outside ASCII */
     AMOUNT_TOO_PRECISE, /* more decimals than the currency has */
     AMOUNT_AMBIGUOUS,   /* 1,500: decimals or thousands? */
+    AMOUNT_GROUPED,     /* the same, in a currency without decimals */
     AMOUNT_TOO_LARGE    /* 2^112 minor units or more */
 };
 

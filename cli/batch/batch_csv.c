@@ -51,6 +51,20 @@ static struct text number_of(struct text cell, struct text currency)
     return repeats ? number : cell;
 }
 
+/* Whether a cell has a code that is not this currency's. The e3 of 1e3 is an exponent. */
+static bool names_other_currency(struct text cell, struct text currency)
+{
+    char room[CURRENCY_CODE_BYTES_MAX];
+    struct text number;
+    struct text code;
+    if (!money_split(cell, &number, &code)) {
+        return false;
+    }
+    code = currency_upper(code, room);
+    return currency_code_valid(code) && !text_equal(code, currency) &&
+           !(code.data[0] == 'E' && json_is_digit(code.data[1]));
+}
+
 static enum status cell_amount(struct batch_parser *parser, struct text amount,
                                struct text currency, u128 *minor)
 {
@@ -59,12 +73,17 @@ static enum status cell_amount(struct batch_parser *parser, struct text amount,
     if (!parser->options->scale(parser->options->data, currency, &scale)) {
         return STATUS_AGAIN;
     }
+    if (names_other_currency(number, currency)) {
+        return batch_fail(parser, "amount '%.*s': must be in the line's currency, %.*s",
+                          batch_shown(amount), amount.data, (int)currency.size, currency.data);
+    }
     const enum amount_error error = amount_typed(number, scale, mark_of(parser), minor);
     if (error != AMOUNT_OK) {
+        const bool needs_mark = error == AMOUNT_AMBIGUOUS || error == AMOUNT_GROUPED;
         return batch_fail(parser, "amount '%.*s': %s%s (%.*s has %u decimals)", batch_shown(amount),
                           amount.data, amount_error_text(error),
-                          error == AMOUNT_AMBIGUOUS ? ", or use --decimal-mark" : "",
-                          (int)currency.size, currency.data, (unsigned)scale);
+                          needs_mark ? ", or use --decimal-mark" : "", (int)currency.size,
+                          currency.data, (unsigned)scale);
     }
     if (*minor == 0) {
         return batch_fail(parser, "amount '%.*s': must be greater than zero", batch_shown(amount),

@@ -103,8 +103,9 @@ static bool resembles_payment(struct batch_parser *parser)
         u128 minor = 0;
         (void)money_split(number, &number, &currency);
         filled += row.cells[i].size > 0 ? 1 : 0;
-        has_number = has_number || amount_typed(number, CURRENCY_SCALE_MAX, AMOUNT_MARK_UNKNOWN,
-                                                &minor) != AMOUNT_SYNTAX;
+        const enum amount_error error =
+            amount_typed(number, CURRENCY_SCALE_MAX, AMOUNT_MARK_UNKNOWN, &minor);
+        has_number = has_number || (error != AMOUNT_SYNTAX && error != AMOUNT_SYMBOL);
     }
     return filled >= needed && has_number;
 }

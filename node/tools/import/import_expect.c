@@ -230,7 +230,7 @@ static char mark_implied(struct text posted, bool *assumed)
     u128 ignored = 0;
     (void)money_split(number, &number, &code);
     number = input_trim(number, "-");
-    *assumed = amount_typed(number, 0, AMOUNT_MARK_UNKNOWN, &ignored) == AMOUNT_AMBIGUOUS;
+    *assumed = amount_typed(number, 0, AMOUNT_MARK_UNKNOWN, &ignored) == AMOUNT_GROUPED;
     const bool point = amount_has_mark(number, 0, AMOUNT_MARK_POINT);
     if (!point && !amount_has_mark(number, 0, AMOUNT_MARK_COMMA)) {
         return '\0';

@@ -83,6 +83,7 @@ static void test_ordinary_forms(void **state)
         HEADER "a,b,\"1\xc2\xa0"
                "500,50 \xe2\x82\xac\",EUR,r 1\xc2\xa0\n",
         HEADER "a,b,+01500.5000,EUR,r 1\r",
+        "\xc3\x9c,title,in,cells\n" HEADER "a,b,1500.50,EUR,r 1\n",
         "reference|debit|credit|amount|currency\nr 1|a|b|1'500.50|EUR",
         "reference,debit,credit,currency,amount\nr 1,a,b,EUR,1500.50",
     };
@@ -124,12 +125,21 @@ static void test_ambiguous_forms(void **state)
         {HEADER "a,b,\"1,000,00,000.00\",EUR,\n", "must be digits"},
         {HEADER "a,b,\"100,00,000.00\",EUR,\n", "must be digits"},
         {HEADER "a,b,\"1.00.000,00\",EUR,\n", "must be digits"},
-        {HEADER "a,b,\"1,500\",JPY,\n", "thousands or decimals"},
+        {HEADER "a,b,\"1,500\",JPY,\n", "write a whole number without it, like 1500, or use"},
+        {HEADER "a,b,\xc2\xa5"
+                "12500,JPY,\n",
+         "without a currency sign"},
+        {HEADER "a,b,$12.50,EUR,\n", "without a currency sign"},
+        {HEADER "a,b,12.50 \xc2\xa3,EUR,\n", "must be in the line's currency, EUR"},
+        {HEADER "a,b,1e3,EUR,\n", "must be digits"},
+        {HEADER "a,b,1\xc2\xa0"
+                "50.00,EUR,\n",
+         "must be digits"},
         {HEADER "a,b,\"1,500\",KWD,\n", "thousands or decimals"},
         {"debit;credit;amount;currency\na;b;1.500;KWD\n", "--decimal-mark"},
         {HEADER "a,b,\"15,00.50\",EUR,\n", "line 2: amount"},
         {HEADER "a,b,1.500.50,EUR,\n", "line 2: amount"},
-        {HEADER "a,b,5.00 USD,EUR,\n", "line 2: amount"},
+        {HEADER "a,b,5.00 USD,EUR,\n", "must be in the line's currency, EUR"},
         {HEADER "a,b,(5.00),EUR,\n", "line 2: amount"},
         {HEADER "a,b,5.00,EUR,x,y\n", "field 6, 'y', has no name"},
         {HEADER "a,b,5.00,EUR,\"x\na,c,5.00,EUR,y\"\n",
