@@ -78,20 +78,31 @@ struct requests {
     struct text recovered; /* the line's payment id if `payledgerd missing` has marked it */
 };
 
-/* The method of a line, with its params in console->params; false where it is no request. */
-static bool line_read(struct console *console, struct requests *requests, struct text line,
-                      char method[METHOD_BYTES_MAX + 1])
+/* Reads the method of a line, and puts its params into console->params. */
+static enum client_exit line_read(struct console *console, struct requests *requests,
+                                  struct text line, char method[METHOD_BYTES_MAX + 1])
 {
+    const unsigned long long number = requests->line;
+    static_assert(MESSAGE_BYTES_MAX == 4 << 20, "the message names this bound");
+    if (line.size > MESSAGE_BYTES_MAX) {
+        return console_fail(console,
+                            "line %llu has %zu bytes, and a request can have at most 4 MiB: split "
+                            "it into smaller requests",
+                            number, line.size);
+    }
     struct failure failure = {0};
     const struct value *request = NULL;
     if (message_parse(requests->reader, line, &request, &failure) != CODE_OK) {
-        return false;
+        return console_fail(console, "line %llu cannot be read as JSON: %s", number,
+                            failure.message[0] != '\0' ? failure.message : "out of memory");
     }
     const struct text name = member_text(request, "method");
     const struct value *params = member(request, "params");
     if (name.size == 0 || name.size > METHOD_BYTES_MAX || params == NULL ||
         value_kind(params) != VALUE_OBJECT) {
-        return false;
+        return console_fail(
+            console, "line %llu is not a request: expected {\"method\":...,\"params\":{...}}",
+            number);
     }
     memcpy(method, name.data, name.size);
     method[name.size] = '\0';
@@ -102,7 +113,7 @@ static bool line_read(struct console *console, struct requests *requests, struct
     const struct text source = value_source(params);
     buffer_clear(&console->params);
     write_bytes(&console->params, source.data, source.size);
-    return true;
+    return CLIENT_DONE;
 }
 
 /*
@@ -131,15 +142,14 @@ static enum client_exit line_send(struct console *console, struct requests *requ
                                   struct text line)
 {
     char method[METHOD_BYTES_MAX + 1];
-    if (!line_read(console, requests, line, method)) {
-        return console_fail(
-            console, "line %llu is not a request: expected {\"method\":...,\"params\":{...}}",
-            (unsigned long long)requests->line);
+    enum client_exit end = line_read(console, requests, line, method);
+    if (end != CLIENT_DONE) {
+        return end;
     }
     const struct text params = {(const char *)console->params.data, console->params.size};
     const bool is_unguarded = call_is_unguarded(method, params);
     struct reply reply;
-    enum client_exit end = console_call(console, method, &reply);
+    end = console_call(console, method, &reply);
     if (end == CLIENT_DONE) {
         requests->has_unguarded = requests->has_unguarded || is_unguarded;
         (void)console_json(console, &reply);

@@ -94,6 +94,18 @@ async def negative_amounts_and_ids_that_are_no_uuids(run):
 
 
 @case()
+async def a_request_in_a_file_is_rejected_with_its_cause(run):
+    cluster = await run.common(nodes=1)
+    large = '{"method": "payment.batch", "params": {"items": [' + "{}," * 2_000_000 + "{}]}}"
+    for line, cause in ((large, "a request can have at most 4 MiB"),
+                        ('{"method": "ledger.info", "params": {,}}', "(at byte 37)"),
+                        ('{"method": "ledger.info"}', "line 1 is not a request")):
+        done = cluster.tool("call", "--file", "-", "--node", cluster.url(1), stdin=line + "\n",
+                            check=False)
+        assert done.returncode == USAGE and cause in done.stderr, done.stderr
+
+
+@case()
 async def rest_paths(run):
     cluster = await run.common(nodes=1)
     for verb, path in (("GET", "/v1/accounts/x"), ("POST", "/payments")):
