@@ -7,6 +7,7 @@ import (
 	"log"
 	"net/http"
 	"regexp"
+	"strings"
 
 	"payledger"
 )
@@ -76,6 +77,21 @@ func (s *shop) perform(r *http.Request, order, step string) (*payledger.PaymentC
 		Refund: sale, Amount: amount})
 }
 
+// refusedForGood reports whether the ledger has recorded that this id pays nothing. After any other
+// refusal, an earlier request with this id may have been paid, or may still be.
+func refusedForGood(err error) bool {
+	var failure *payledger.Error
+	if !errors.As(err, &failure) || failure.Kind != payledger.ErrRefused {
+		return false
+	}
+	if failure.Code == payledger.CodeIdempotencyMismatch {
+		original := failure.Data.Original
+		return original != nil && original.Status == payledger.StatusRefused
+	}
+	recorded := failure.Data.Recorded != nil && *failure.Data.Recorded
+	return recorded && failure.Code != payledger.CodeReferenceConflict // paid under another id
+}
+
 func (s *shop) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	match := route.FindStringSubmatch(r.URL.Path)
 	if match == nil || r.Method != http.MethodPost {
@@ -88,6 +104,8 @@ func (s *shop) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintln(w, result.Status)
 	case errors.Is(err, payledger.ErrInvalid):
 		http.Error(w, err.Error(), http.StatusBadRequest)
+	case strings.HasPrefix(match[2], "refunds/") && refusedForGood(err):
+		http.Error(w, err.Error()+"; nothing was refunded: to try again, use a new name", http.StatusConflict)
 	case errors.Is(err, payledger.ErrRefused):
 		http.Error(w, err.Error(), http.StatusConflict)
 	case errors.Is(err, payledger.ErrPending):

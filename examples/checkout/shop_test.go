@@ -29,7 +29,9 @@ func TestOrders(t *testing.T) {
 		for i := 0; i < 2; i++ {
 			response := httptest.NewRecorder()
 			shop.ServeHTTP(response, httptest.NewRequest("POST", "/orders/"+path, nil))
-			if response.Code != status || !strings.Contains(response.Body.String(), says) {
+			body := response.Body.String()
+			if response.Code != status || !strings.Contains(body, says) ||
+				strings.Contains(body, "new name") != strings.Contains(says, "new name") {
 				t.Errorf("%s: got %d %s", path, response.Code, response.Body)
 			}
 		}
@@ -40,6 +42,8 @@ func TestOrders(t *testing.T) {
 	postTwice("1/refunds/a", 400, "amount")
 	postTwice("1/refunds/a?amount=5", 200, "posted")
 	postTwice("1/refunds/a?amount=6", 409, "was paid")
+	postTwice("1/refunds/b?amount=15", 409, "use a new name")
+	postTwice("1/refunds/b?amount=1", 409, "use a new name")
 	postTwice("2/reserve?buyer=carol&amount=10", 200, "held")
 	postTwice("2/cancel", 200, "released")
 	postTwice("2/reserve?buyer=carol&amount=10", 409, "hold_ended")
