@@ -26,6 +26,7 @@ SHORT = [
     Cell("holds", "tasks", 3, pace=2),
     Cell("authority", "partition,kill", 3),
     Cell("credit", "partition,kill", 3, length=0.65),
+    Cell("topups", "partition,kill", 3, length=0.65),
     Cell("set", "power-cut,slow-disk", 3, length=0.65),
     Cell("register", "pause,partition", 3, length=0.65),
     Cell("idempotency", "packet,disk-full,io-error", 3),
@@ -47,6 +48,7 @@ FULL = [Cell(workload, faults, nodes) for nodes, rows in (
         "session": ("partition", "packet", "kill", "pause", "all"),
         "authority": ("partition", "kill", "pause", "power-cut", "clock", "all", TASKS),
         "credit": ("partition,kill", "power-cut", "clock", TASKS),
+        "topups": ("partition,kill", "pause", "power-cut"),
     }),
     (5, {
         "transfer": ("partition", "kill,pause", "power-cut", "all", TASKS),

@@ -29,6 +29,7 @@ from . import (
     sequence,
     session,
     tasks,
+    topups,
     vacuity,
 )
 from .finding import worst
@@ -47,6 +48,7 @@ ALL = {
     "events": events,
     "authority": authority,
     "credit": credit,
+    "topups": topups,
     "tasks": tasks,
     "replicas": replicas,
     "leaders": leaders,
@@ -59,11 +61,14 @@ ALL = {
 def fitting(run):
     """The names of the checkers for a run. The model knows no users, and one seq of a payment:
     where there are limits and approvals, `authority` goes through the events in its place.
-    `credit` does the same, and also replaces `originals`, which knows no excess."""
+    `credit` and `topups` do the same, and also replace `originals`, which knows no excess and
+    needs the ends of holds in a list."""
     by_model = {"replay", "sequence", "idempotency"}
-    left_out = {"authority": by_model | {"credit"},
-                "credit": by_model | {"authority", "originals"},
-                }.get(run.settings.get("workload"), {"authority", "credit"})
+    by_events = {"authority": set(), "credit": {"originals"}, "topups": {"originals"}}
+    workload = run.settings.get("workload")
+    left_out = by_events.keys() - {workload}
+    if workload in by_events:
+        left_out |= by_model | by_events[workload]
     return [name for name in ALL if name not in left_out]
 
 

@@ -40,6 +40,7 @@ BY_WORKLOAD = {
     # Ends are rare, and much is meant to be turned away; authority.py has guards of its own.
     "authority": {"ok_per_kind": 5, "ok_percent": 45},
     "credit": {"ok_per_kind": 5},  # credit.py has guards of its own, too
+    "topups": {"ok_per_kind": 5},  # and so has topups.py
 }
 WINDOW_SHORT_S = 2.0  # shorter windows need not have seen payments
 
