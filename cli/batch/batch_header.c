@@ -87,6 +87,28 @@ static uint64_t header_find(struct batch_parser *parser)
     return line;
 }
 
+static bool is_sign(char byte)
+{
+    return (uint8_t)byte >= 0x80 || memchr("$-() ", byte, 5) != NULL;
+}
+
+/* Also one that a line may not have, because it is negative or has a currency's symbol. */
+static bool resembles_amount(struct text cell)
+{
+    struct text currency;
+    u128 minor = 0;
+    (void)money_split(cell, &cell, &currency);
+    while (cell.size > 0 && is_sign(cell.data[0])) {
+        cell = (struct text){cell.data + 1, cell.size - 1};
+    }
+    while (cell.size > 0 && is_sign(cell.data[cell.size - 1])) {
+        cell.size--;
+    }
+    const enum amount_error error =
+        amount_typed(cell, CURRENCY_SCALE_MAX, AMOUNT_MARK_UNKNOWN, &minor);
+    return error != AMOUNT_SYNTAX && error != AMOUNT_SYMBOL;
+}
+
 static bool resembles_payment(struct batch_parser *parser)
 {
     struct csv_row row;
@@ -98,14 +120,8 @@ static bool resembles_payment(struct batch_parser *parser)
     }
     (void)csv_split(&parser->lines, false, &row);
     for (uint32_t i = 0; i < row.count; i++) {
-        struct text number = row.cells[i];
-        struct text currency;
-        u128 minor = 0;
-        (void)money_split(number, &number, &currency);
         filled += row.cells[i].size > 0 ? 1 : 0;
-        const enum amount_error error =
-            amount_typed(number, CURRENCY_SCALE_MAX, AMOUNT_MARK_UNKNOWN, &minor);
-        has_number = has_number || (error != AMOUNT_SYNTAX && error != AMOUNT_SYMBOL);
+        has_number = has_number || resembles_amount(row.cells[i]);
     }
     return filled >= needed && has_number;
 }

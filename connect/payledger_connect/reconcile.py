@@ -85,7 +85,8 @@ def given_amount(options: Namespace, name: str, currency: str, scale: int) -> in
     try:
         return read_amount(text.strip(), currency, scale, mark=None, usual=".", major_units=True)
     except ValueError as error:
-        cause = str(error).replace("use --decimal-mark", "write it like 1500.00")
+        example = format_amount(1500 * 10 ** scale, scale)
+        cause = str(error).replace("use --decimal-mark", f"write it like {example}")
         raise Failure(f"--{name.replace('_', '-')} {quoted(text)}: {cause}") from None
 
 

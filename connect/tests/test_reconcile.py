@@ -296,6 +296,7 @@ class Basic(BankCase):
                                 ((f"1,500;{other};a",), (2, 2))):
                 said = self.rejected(f"line {lines[0]}: amount '1,500'", *command(*rows))
                 self.assertIn(f"line {lines[1]} has '{other}'", said)
+        self.rejected("write it like 1500.000", *command("2,5;;a"), "--opening-balance", "1,500")
         both = "1,500;;a", "1,250.750;;b"
         self.rejected("line 3 has", *command(*both), "--where", "reference=a")
         self.rejected("line 3 has", *command("-1.500;;a", "2,5;;b", separator=","))
