@@ -280,7 +280,7 @@ static void line_follow(struct dry_parts *parts, const struct use *first, const 
     parts->refused = parts->refused || refused;
 }
 
-/* A limit per day, month or in total counts all parts together. What is left of it is unknown. */
+/* Any limit but one per payment counts all parts together. What is left of it is unknown. */
 static enum client_exit limits_find(struct dry_parts *parts, const char *method, const char *rows)
 {
     const struct use *uses = (const struct use *)(const void *)parts->uses.data;
@@ -290,13 +290,15 @@ static enum client_exit limits_find(struct dry_parts *parts, const char *method,
     for (const struct value *rule = value_first(list); rule != NULL; rule = value_next(rule)) {
         const struct text per = member_text(rule, "per");
         const struct text id = member_text(rule, "id");
-        const struct text debit = member_text(rule, "debit");
+        const bool of_payees = text_equal(member_text(rule, "each"), TEXT("credit"));
+        const struct text limited = member_text(rule, of_payees ? "credit" : "debit");
         const bool counts = per.size > 0 && !text_equal(per, TEXT("payment"));
         const struct use *use = uses + parts->uses.size / sizeof(*uses);
         bool covers = false;
         while (!covers && use > uses) { /* from the last line */
             use--;
-            covers = use->kind == USE_DEBIT && pattern_takes(debit, text_of(use->key));
+            covers = use->kind == (of_payees ? USE_CREDIT : USE_DEBIT) &&
+                     pattern_takes(limited, text_of(use->key));
         }
         parts->limits += covers ? 1 : 0;
         if (covers && counts && use->part > 0 && parts->doubt[0] == '\0') {

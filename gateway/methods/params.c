@@ -60,7 +60,9 @@ static void in_legs_write(struct json_writer *writer, const struct field_spec *f
 
 bool field_has_default(const struct field_spec *field)
 {
-    return field->has == 0 && (field->type == TYPE_CHOICE || field->type == TYPE_OVERDRAFT);
+    /* Nodes of all releases show the same event for a debit rule. */
+    return field->has == 0 && (field->type == TYPE_CHOICE || field->type == TYPE_OVERDRAFT) &&
+           field->number != FIELD_EACH;
 }
 
 const char *field_needed(const struct command *command, const struct field_spec *field)

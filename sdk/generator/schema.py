@@ -113,9 +113,7 @@ def members(schema: Schema) -> Iterator[tuple[str, Schema, bool, str]]:
         text = member.get("description", "")
         # Programs that never pass effective_before rely on the types that these members have had.
         typed = text.endswith("omitted with effective_before")
-        # The rule.created events of nodes before 0.7.0 have no member each.
-        required = name in schema.get("required", []) and name != "each"
-        yield name, member, typed or required, text
+        yield name, member, typed or name in schema.get("required", []), text
 
 
 def named_schemas(ended: bool = True) -> dict[str, Schema]:

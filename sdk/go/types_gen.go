@@ -161,7 +161,7 @@ const (
 	CodeAccountFrozen ErrorCode = "account_frozen"
 	// CodeAccountClosed: the account is closed: it can neither send nor receive
 	CodeAccountClosed ErrorCode = "account_closed"
-	// CodeLimitExceeded: the payment exceeds the limit of a mandate or rule
+	// CodeLimitExceeded: the payment exceeds the limit of a mandate, or of a rule for its payer or payee
 	CodeLimitExceeded ErrorCode = "limit_exceeded"
 	// CodeApprovalNeeded: a rule requires approval, which is not possible for a hold, an item of an atomic
 	// batch, or a payment that must fund an expiring account before it pays from it

@@ -247,6 +247,7 @@ async def a_refund_of_a_hold_keeps_its_amount_and_only_the_right_tier_is_lifted(
     account = await loss.book.customer(loss.client, 1000)
     await loss.rule("basic", account, 250, "total", tier="", restores=True)
     await loss.rule("other", account, 1, "total", tier="other")
+    await loss.rule("gold", account, 1000, "payment", tier="gold")
     hold = payment(account, loss.shop, 100, hold_seconds=600)
     loss.seq = (await loss.client.call("payment.create", hold))["seq"]
     await loss.update(account, tier="gold")
@@ -265,7 +266,7 @@ async def a_refund_of_a_hold_keeps_its_amount_and_only_the_right_tier_is_lifted(
     assert send(new, loss.requests(new).stdout)[1] == 0
     rules = (await loss.client.call("rule.list"))["rules"]
     assert [(one["id"][:5], one["tier"], one.get("restores")) for one in rules] == \
-        [("other", "other", None), ("basic", "", True)], rules
+        [("other", "other", None), ("gold", "gold", None), ("basic", "", True)], rules
 
 
 @case(60)

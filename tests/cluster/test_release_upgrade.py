@@ -70,8 +70,7 @@ async def the_last_release_is_upgraded_node_by_node_and_back(run):
         cluster.build = run.build
         client = await run.client(cluster, 2)
         before = await cluster.status(2)
-        assert before["level"] == before["level_known"] == 6  # nothing prevents a rollback
-        assert (await client.settled("cluster.upgrade", {}))["level"] == 6
+        assert (before["level"], before["level_known"]) == (6, 7)  # nothing prevents a rollback
         await stream.flowing(30)
         for number in cluster.nodes:
             await restart(cluster, stream, number, old)

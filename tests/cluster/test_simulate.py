@@ -221,6 +221,12 @@ async def a_long_file_is_followed_through_its_parts(run):
     batch(DONE, payouts(70, 1), "--dry-run", user="ann")
     await ann.call("rule.create", {"id": "daily", **limit})
     assert "the limit daily on carol" in batch(UNKNOWN, payouts(70, 1), "--dry-run", user="ann")
+    await ann.call("rule.end", {"id": "daily"})
+    receives = {**limit, "debit": "*", "each": "credit", "per": "balance", "max": "9999"}
+    await ann.call("rule.create", {"id": "other", "credit": "other:*", **receives})
+    batch(DONE, payouts(70, 1), "--dry-run", user="ann")
+    await ann.call("rule.create", {"id": "most", "credit": "shop", **receives})
+    assert "the limit most on shop" in batch(UNKNOWN, payouts(70, 1), "--dry-run", user="ann")
 
 
 @case(60)
