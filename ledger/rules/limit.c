@@ -125,6 +125,7 @@ static bool balance_allows(struct view *view, const struct rule *rule,
     const bool nets =
         (!holds || MUTANT("hold-is-netted")) && (!waits || MUTANT("pending-is-netted"));
     uint32_t matches = 0;
+    legs &= legs_moving(payment);
     while (legs != 0) {
         struct share share = share_take(rule, payment, &legs);
         const uint32_t index = plan->side_account[2 * share.leg + 1];
