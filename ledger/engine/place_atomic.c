@@ -4,12 +4,17 @@
  * payments can refuse it. The second resolves, encodes and executes each new payment on the trial
  * overlay, and stops at the cap. That overlay learns the ids of the batch as it goes: an id that
  * comes twice is a replay of its first payment.
+ *
+ * A refusal by the limit of a payee that the sender cannot see is always recorded, or the sender
+ * could search for that payee's balance without a trace. If later items would have the batch
+ * rejected without a record, the batch therefore ends with the refused item.
  */
 #include "ledger/engine/internal.h"
 
 #include "base/check.h"
 #include "base/mutant.h"
 #include "ledger/engine/batch_work.h"
+#include "ledger/model/rule.h"
 #include "ledger/rules/group.h"
 #include "ledger/rules/limit.h"
 #include "ledger/rules/rights.h"
@@ -41,6 +46,7 @@ struct batch {
     uint32_t culprit;    /* its number among the new ones */
     struct item *barred; /* its item, if the refusal is never recorded */
     struct item bar;     /* what that item is then told */
+    bool must_record;    /* it is by the limit of a hidden payee */
 };
 
 /* The legs of a classified item's record. Those of a hidden payment must not show in a refusal. */
@@ -150,6 +156,18 @@ static struct text group_add(struct batch *batch, const struct command *command)
     return (struct text){(const char *)scratch->data + form_at, scratch->size - form_at};
 }
 
+static bool is_by_hidden_payee(struct view *view, const struct command *command,
+                               const struct decision *refusal)
+{
+    struct rule rule;
+    struct account payee;
+    return refusal->code == CODE_LIMIT_EXCEEDED && state_rule(view, refusal->rule, &rule) &&
+           rule.each_credit &&
+           state_account(view, command->payment.legs[refusal->leg].credit.number, &payee) &&
+           !sight_account(sight_viewer(rights_payer(view, command->sender.user)),
+                          text_of(payee.id));
+}
+
 /* Executes the newest payment of the group on the trial. False: it has left no record. */
 static bool trial_execute(struct batch *batch, const struct command *command, struct text form,
                           struct item *item)
@@ -170,6 +188,7 @@ static bool trial_execute(struct batch *batch, const struct command *command, st
     execution.together = batch->culprit > 0;
     ledger_execute(view, &execution, ledger->next_seq + batch->culprit, command, form, decision);
     batch->request->long_holds.rows += is_long ? view->rows_read - rows_before : 0;
+    batch->must_record = is_by_hidden_payee(view, command, decision);
     if (!code_stored(decision->code)) {
         batch->barred = item;
         batch->bar = *item;
@@ -210,27 +229,81 @@ static void payment_try(struct batch *batch, const struct command *command, stru
     }
 }
 
+static void item_try(struct batch *batch, struct reader *rest, struct item *item)
+{
+    struct command command;
+    command_take(rest, &command);
+    if (item->disposition != ITEM_IN_ENTRY) {
+        return;
+    }
+    batch_work_begin(&batch->work, &batch->ledger->trial);
+    item_classify(batch, &command, item);
+    if (item->disposition != ITEM_IN_ENTRY || !batch_goes_on(batch)) {
+        return;
+    }
+    if (batch_work_is_spent(&batch->work)) {
+        batch->code = CODE_BATCH_TOO_LARGE;
+    } else {
+        payment_try(batch, &command, item);
+    }
+}
+
+/* Was its id recorded before this batch? */
+static bool item_stands(const struct batch *batch, const struct item *item)
+{
+    return item->replay != 0 && item->replay < batch->ledger->next_seq;
+}
+
+static void item_abort(struct item *item)
+{
+    item->disposition = ITEM_FIXED;
+    item->code = CODE_BATCH_ABORTED;
+    item->replay = 0;
+}
+
+static bool is_loggable(const struct batch *batch)
+{
+    return batch_goes_on(batch) && !batch->is_hopeless && !batch->is_oversized;
+}
+
+/* The items from `first` on follow a refusal that must be recorded. All go into the log, or none.
+ */
+static void trial_finish(struct batch *batch, struct reader rest, uint32_t first)
+{
+    const struct batch cut = *batch;
+    const size_t cut_size = batch->ledger->scratch.size;
+    struct reader ahead = rest;
+    for (uint32_t i = first; i < batch->request->count && is_loggable(batch); i++) {
+        item_try(batch, &ahead, &batch->items[i]);
+    }
+    if (is_loggable(batch)) {
+        return;
+    }
+    *batch = cut;
+    batch->code = CODE_OK;
+    buffer_truncate(&batch->ledger->scratch, cut_size);
+    for (uint32_t i = first; i < batch->request->count; i++) {
+        struct item *item = &batch->items[i];
+        struct command command;
+        command_take(&rest, &command);
+        if (!item_stands(batch, item)) {
+            *item = (struct item){.request = item->request, .last = item->last};
+            item_identify(item, &command);
+            item_abort(item);
+        }
+    }
+}
+
 /* The second pass. */
 static void trial_run(struct batch *batch)
 {
     struct reader rest = batch->request->rest;
-    for (uint32_t i = 0; i < batch->request->count && batch_goes_on(batch); i++) {
-        struct item *item = &batch->items[i];
-        struct command command;
-        command_take(&rest, &command);
-        if (item->disposition != ITEM_IN_ENTRY) {
-            continue;
-        }
-        batch_work_begin(&batch->work, &batch->ledger->trial);
-        item_classify(batch, &command, item);
-        if (item->disposition != ITEM_IN_ENTRY || !batch_goes_on(batch)) {
-            continue;
-        }
-        if (batch_work_is_spent(&batch->work)) {
-            batch->code = CODE_BATCH_TOO_LARGE;
-        } else {
-            payment_try(batch, &command, item);
-        }
+    uint32_t next = 0;
+    while (next < batch->request->count && batch_goes_on(batch) && !batch->must_record) {
+        item_try(batch, &rest, &batch->items[next++]);
+    }
+    if (batch->must_record) {
+        trial_finish(batch, rest, next);
     }
 }
 
@@ -287,13 +360,11 @@ static enum place give_up(const struct batch *batch)
 {
     for (uint32_t i = 0; i < batch->request->count; i++) {
         struct item *item = &batch->items[i];
-        const bool stands = item->replay != 0 && item->replay < batch->ledger->next_seq;
+        const bool stands = item_stands(batch, item);
         if (item->disposition == ITEM_FIXED) {
             item->replay = stands ? item->replay : 0; /* it differs from one of this batch */
         } else if (!stands) {
-            item->disposition = ITEM_FIXED;
-            item->code = CODE_BATCH_ABORTED;
-            item->replay = 0;
+            item_abort(item);
         }
     }
     return PLACE_DONE;
@@ -327,7 +398,7 @@ static enum place batch_place(struct batch *batch, struct pending *pending)
         ledger->overlay_full = ledger->overlay_full || overlay_full;
         return PLACE_FULL;
     }
-    if (!wide_take(ledger, batch->wide_legs)) {
+    if (!wide_take(ledger, batch->wide_legs) && !batch->must_record) {
         return batch_refuse(batch, CODE_OVERLOADED);
     }
     pending->cost += batch->request->cost + batch->examined;

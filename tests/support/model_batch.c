@@ -13,31 +13,35 @@ static uint32_t first_item(const struct model_command *commands, uint32_t item)
     return first;
 }
 
-/* Can the batch not succeed, whatever the books say? */
-static bool is_hopeless(struct model *model, const struct model_command *commands, uint32_t count,
+/* Does this item keep the batch from succeeding, whatever the books say? */
+static bool is_hopeless(struct model *model, const struct model_command *commands, uint32_t i,
                         int64_t time_ns)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        const struct model_payment *payment = commands[i].payment;
-        const struct model_record *kept = &model->records[payment->id];
-        const struct model_payment *then =
-            kept->payment != NULL ? kept->payment : commands[first_item(commands, i)].payment;
-        const uint64_t seq = kept->payment != NULL ? kept->outcome.seq : model->seq + 1;
-        struct model_outcome ignored = {0};
-        if (model_differ(&model->books, payment, then, seq, model_guesses(model, &commands[i]),
-                         &ignored)) {
-            return true;
-        }
-        if ((kept->payment != NULL && kept->outcome.code != CODE_OK) ||
-            model_hidden(model, &commands[i], payment->id)) {
-            return true;
-        }
-        const bool stands = kept->payment != NULL || first_item(commands, i) != i;
-        if (stands && model_may(model, &commands[i], time_ns) != CODE_OK) {
-            return true;
+    const struct model_payment *payment = commands[i].payment;
+    const struct model_record *kept = &model->records[payment->id];
+    const struct model_payment *then =
+        kept->payment != NULL ? kept->payment : commands[first_item(commands, i)].payment;
+    const uint64_t seq = kept->payment != NULL ? kept->outcome.seq : model->seq + 1;
+    const bool stands = kept->payment != NULL || first_item(commands, i) != i;
+    struct model_outcome ignored = {0};
+    return model_differ(&model->books, payment, then, seq, model_guesses(model, &commands[i]),
+                        &ignored) ||
+           (kept->payment != NULL && kept->outcome.code != CODE_OK) ||
+           model_hidden(model, &commands[i], payment->id) ||
+           (stands && model_may(model, &commands[i], time_ns) != CODE_OK);
+}
+
+/* How many items are tried before a hopeless one is found. Recorded ids are looked up first. */
+static uint32_t items_tried(struct model *model, const struct model_command *commands,
+                            uint32_t count, int64_t time_ns)
+{
+    uint32_t tried = count;
+    for (uint32_t i = count; i-- > 0 && tried > 0;) {
+        if (is_hopeless(model, commands, i, time_ns)) {
+            tried = model->records[commands[i].payment->id].payment != NULL ? 0 : i;
         }
     }
-    return false;
+    return tried;
 }
 
 /* The first of the new payments that is refused after those before it; count: none. */
@@ -94,11 +98,23 @@ void model_run_atomic(struct model *model, const struct model_command *commands,
                       uint64_t term, int64_t time_ns, struct model_outcome *outcomes)
 {
     struct model_outcome refusal = {0};
-    if (is_hopeless(model, commands, count, time_ns)) {
-        run_hopeless(model, commands, count, time_ns, outcomes);
-        return;
+    const uint32_t tried = items_tried(model, commands, count, time_ns);
+    const uint32_t culprit = find_culprit(model, commands, tried, term, time_ns, &refusal);
+    if (tried < count) {
+        if (!refusal.of_payee ||
+            (model_seen_by(model, commands[culprit].sender) & refusal.about) != 0) {
+            run_hopeless(model, commands, count, time_ns, outcomes);
+            return;
+        }
+        /* The refusal of a hidden payee is always recorded, so the batch ends with it. */
+        for (; count > culprit + 1; count--) {
+            if (model->records[commands[count - 1].payment->id].payment != NULL) {
+                model_run_payment(model, &commands[count - 1], 0, time_ns, &outcomes[count - 1]);
+            } else {
+                outcomes[count - 1] = (struct model_outcome){.code = CODE_BATCH_ABORTED};
+            }
+        }
     }
-    const uint32_t culprit = find_culprit(model, commands, count, term, time_ns, &refusal);
     if (culprit < count && model_is_barred(refusal.code)) {
         run_hopeless(model, commands, count, time_ns, outcomes);
         outcomes[culprit] = (struct model_outcome){.code = refusal.code,

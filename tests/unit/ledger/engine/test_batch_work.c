@@ -173,6 +173,40 @@ static void the_names_of_an_aborted_batch_count(void **state)
     aborted_check(APP, WIDE);
 }
 
+/* Its first item exceeds a payee's limit, and the others would have it rejected without a record.
+ */
+static void probe_check(uint32_t count)
+{
+    const uint64_t seq = driver_seq(&driver);
+    items[0] = pay(payers[0], "bob", 2);
+    struct call *call = batch_make(APP, REQUEST_ATOMIC, count);
+    driver_call(&driver, call);
+    assert_int_equal(call->request.code, CODE_OK);
+    assert_int_equal(call_code(call, 0), CODE_LIMIT_EXCEEDED);
+    assert_int_equal(call_code(call, count - 1), CODE_BATCH_ABORTED);
+    assert_int_equal(driver_seq(&driver), seq + 1);
+    call_free(call);
+}
+
+static void the_refusal_of_a_hidden_payee_is_always_recorded(void **state)
+{
+    (void)state;
+    payers_open(1);
+    struct command rule = make_rule("most", "*", 501, PERIOD_BALANCE);
+    rule.rule_create.each_credit = true;
+    rule.rule_create.credit = TEXT("bob");
+    EXPECT(NOBODY, rule, OK);
+    unknown_fill(300, LEGS_MAX);
+    probe_check(300);
+    items[1] = items[2] = pay(payers[0], "shop", 1);
+    items[2].payment.legs[0].amount = 2;
+    probe_check(3);
+    EXPECT(APP, items[1], OK);
+    items[0] = pay(payers[0], "bob", 2);
+    items[1] = pay(payers[0], "shop", 1);
+    aborted_check(APP, 2); /* a batch that can be logged is logged whole */
+}
+
 static void references_count_if_they_must_be_normalized(void **state)
 {
     (void)state;
@@ -240,6 +274,7 @@ int main(void)
     const struct CMUnitTest tests[] = {TEST(five_thousand_items_of_five_legs_fit_with_one_date),
                                        TEST(balance_rules_are_work_without_a_counter),
                                        TEST(exceptions_are_work),
+                                       TEST(the_refusal_of_a_hidden_payee_is_always_recorded),
                                        TEST(the_names_of_an_aborted_batch_count),
                                        TEST(references_count_if_they_must_be_normalized),
                                        TEST(raised_holds_pay_for_their_accounts),
