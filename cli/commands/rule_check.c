@@ -176,23 +176,31 @@ enum client_exit rule_users_check(struct console *console, const char *ids)
 
 /* ---- its accounts --------------------------------------------------------------------------- */
 
+static void pattern_note(struct console *console, const char *option, struct text pattern,
+                         struct text currency)
+{
+    enum match match = MATCH_UNKNOWN;
+    if (accounts_match(console, pattern, currency, &match) == CLIENT_DONE && match == MATCH_NONE) {
+        (void)fprintf(console->errors,
+                      "note: %s '%.*s' currently matches no account%s%.*s that you can read%s\n",
+                      option, (int)pattern.size, pattern.data, currency.size > 0 ? " in " : "",
+                      (int)currency.size, currency.data,
+                      pattern.data[pattern.size - 1] != '*'
+                          ? "; to match all accounts under a name, write 'NAME:*'"
+                          : "");
+    }
+}
+
 void rule_accounts_note(struct console *console, struct text currency)
 {
-    static const char *const options[] = {"--debit", "--credit"};
+    static const char *const options[] = {"--debit", "--credit", "--except"};
     for (size_t i = 0; i < ARRAY_COUNT(options); i++) {
-        const char *pattern = args_value(&console->args, options[i], 0);
-        enum match match = MATCH_UNKNOWN;
-        if (pattern == NULL ||
-            accounts_match(console, text_of(pattern), currency, &match) != CLIENT_DONE ||
-            match != MATCH_NONE) {
-            continue;
+        for (const char *at = args_value(&console->args, options[i], 0);
+             at != NULL && *at != '\0';) {
+            const size_t size = strcspn(at, ",");
+            pattern_note(console, options[i], (struct text){.data = at, .size = size}, currency);
+            at += size + (at[size] == ',' ? 1 : 0);
         }
-        (void)fprintf(
-            console->errors,
-            "note: %s '%s' currently matches no account%s%.*s that you can read%s\n", options[i],
-            pattern, currency.size > 0 ? " in " : "", (int)currency.size, currency.data,
-            strchr(pattern, '*') == NULL ? "; to match all accounts under a name, write 'NAME:*'"
-                                         : "");
     }
 }
 

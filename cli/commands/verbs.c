@@ -473,7 +473,7 @@ static const struct verb verbs[] = {
      mandate_options, 1, 1, mandate_create_run},
     {"mandate list", "[HOLDER]", "list mandates and their remaining limits", "", list_options, 0, 1,
      rule_list_run},
-    {"rule create", "ID --debit PATTERN --max AMOUNT --per PERIOD [--approvers USER,...]",
+    {"rule create", "ID (--debit | --each credit --credit) PATTERN --max AMOUNT --per PERIOD",
      "limit what accounts pay, receive or hold, or require approvals",
      "Rules also apply to administrators. To change a limit and keep its count, use rule update.\n"
      "    payledger rule create cap --debit 'customer:*' --max \"500.00 EUR\" --per day\n"

@@ -203,8 +203,9 @@ async def the_command_line_takes_and_shows_them(run):
     assert "--each credit" in cli.run("rule", "create", name, "--credit", cli.alice, *most,
                                       "--per", "balance", status=USAGE).stderr
     made = cli.run("rule", "create", name, "--each", "credit", "--credit", cli.alice, *most,
-                   "--per", "balance", "--except", "fees,savings:*").stdout
-    assert "each credit, except fees savings:*" in made, made
+                   "--per", "balance", "--except", f"{cli.alice},savings:*")
+    assert f"each credit, except {cli.alice} savings:*" in made.stdout, made
+    assert made.stderr.count("note: ") == 1 and "--except 'savings:*'" in made.stderr, made
     cli.run("pay", cli.bank, cli.alice, f"100 {cli.currency}")
     assert " balance      50.00 " in cli.run("rule", "list", "--account", cli.alice).stdout
     assert "allows 50.00" in cli.run("pay", cli.bank, cli.alice, f"51 {cli.currency}",

@@ -70,6 +70,9 @@ async def the_limits_spare_fees_and_pockets_but_leave_no_way_around(run):
     await wallet.backend.refused("account.update", {"id": ANN, "tier": "Verified"}, "field_invalid")
     await wallet.update(BOB, tier="verified")
     await wallet.update(ANN, tier="verified")
+    for _ in range(11):  # declined cards use up neither the customer's limit nor the backend's
+        card = await wallet.pay(BANK, BOB, 500_000, hold_seconds=60)
+        await wallet.posts({"id": new_id(), "release": card["id"]})
     await wallet.pay(BANK, ANN, 115_000)
     await wallet.pay(ANN, BOB, 100_000)
     await wallet.update(ANN, tier="")
