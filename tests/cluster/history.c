@@ -3,7 +3,8 @@
  * two backups: DIR/whole has the whole history, and DIR/cut ends at a random point. Every fourth
  * seed draws from the workload of approvals, one from that of cards, and one stays at level 4.
  * Credit expires within seconds for every third seed, and otherwise outlasts the history and its
- * recovery. The last line has the model's posted balances.
+ * recovery. Half of the seeds stay below level 7, and so have no rules for payees.
+ * The last line has the model's posted balances.
  */
 #include "base/text/amount.h"
 #include "ledger/model/level.h"
@@ -103,9 +104,11 @@ static void both_run(struct model_command *commands, uint32_t count)
 static struct model_command command_draw(bool only_payment)
 {
     const uint64_t wish = only_payment ? 0 : model_below(&world, 8);
+    const bool limits = wish == 7 && world.model.level >= LEVEL_PAYEES && model_one_in(&world, 2);
     for (;;) {
         const uint64_t next_id = world.next_id;
-        struct model_command command = model_random_command(&world);
+        struct model_command command =
+            limits ? model_random_card_limit(&world) : model_random_command(&world);
         const bool pays = command.kind == COMMAND_PAYMENT;
         const bool fits =
             wish == 7 ? !pays && command.kind != COMMAND_ACCESS_SET
@@ -152,7 +155,9 @@ static void step_run(void)
 
 static void books_open(void)
 {
-    const uint32_t level = test_seed() % 4 == 3 ? LEVEL_BOOKS : LEVEL_NEWEST;
+    const uint32_t level = test_seed() % 4 == 3   ? LEVEL_BOOKS
+                           : test_seed() % 16 < 8 ? LEVEL_ADVICE
+                                                  : LEVEL_NEWEST;
     /* An empty ledger takes its level without a seq. */
     (void)ledger_run(&(struct command){.kind = COMMAND_LEVEL_RAISE, .level_raise.to = level}, 1);
     world.model.level = level;

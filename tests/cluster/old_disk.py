@@ -169,6 +169,10 @@ async def recover_by_the_runbook(node, now, approvers, resent=()):
     wrong = {one for one in {*holds, *old_holds} if holds.get(one) != old_holds.get(one)}
     assert wrong <= named, ("unlisted holds", wrong - named, different)
     await node.pay(*(follow("release", new[one]) for one in wrong & holds.keys()))
+    # A correction is a new payment, so a payee's rule would refuse it.
+    for rule in (await node.call("rule.list"))["rules"]:
+        if rule.get("each") == "credit":
+            await node.call("rule.update", {"id": rule["id"], "counts_forced": True})
     await pay_all(node, approvers, [
         payment for one, text in different.items()
         for payment in corrections(row_of(text), old[one], new.get(one), expired)])

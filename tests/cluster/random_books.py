@@ -1,5 +1,6 @@
 """A random history on a development node. It combines all fields of a payment with approvals,
-holds, expiring credit and atomic batches. Money is short, so payments depend on earlier ones."""
+holds, expiring credit and atomic batches. Money is short, so payments depend on earlier ones.
+With an even seed, rules also limit what accounts receive and hold, and tiers change."""
 import datetime
 import random
 import uuid
@@ -11,6 +12,13 @@ START = datetime.datetime(2100, 12, 27, 12)
 PAYERS = ("ann", "ann", "ann", "ben", "shop")
 PAYEES = ("shop", "shop", "ben", "fees", "ann")
 APPROVERS = ("eve", "joe")
+PAYEE_RULES = (
+    {"credit": "ann", "per": "balance", "max": "400", "tier": ""},
+    {"credit": "ann", "per": "balance", "max": "900", "tier": "full", "counts_forced": True},
+    {"credit": "ben", "per": "balance", "max": "90", "except": ["shop"]},
+    {"credit": "credit:*", "per": "balance", "max": "60"},
+    {"credit": "shop", "per": "week", "max": "500", "restores": True, "restores_unapproved": True},
+    {"credit": "fees", "per": "year", "max": "150", "except": ["ben", "credit:*"]})
 
 
 def stamp(time):
@@ -22,6 +30,7 @@ class History:
         self.node, self.random, self.now = node, random.Random(seed), START
         self.credit, self.posted, self.holds, self.pending = [], [], [], []
         self.approvers, self.sent = {}, []
+        self.limits_payees, self.payee_refusals = seed % 2 == 0, 0
 
     def one_in(self, count):
         return self.random.randrange(count) == 0
@@ -51,6 +60,9 @@ class History:
         await node.call("period.set", {"date_expiries": self.one_in(2)})
         await self.pay({"debit": "bank", "credit": "ann", "amount": "300"})
         await self.credit_open()
+        for number, rule in enumerate(PAYEE_RULES if self.limits_payees else ()):
+            await node.call("rule.create",
+                            {"id": f"payee:{number}", "each": "credit", "currency": "EUR", **rule})
 
     def finished(self, one):
         """Adds the fields that any kind of payment can have."""
@@ -141,6 +153,7 @@ class History:
     async def send(self, method, params):
         """An aborted batch leaves its ids free, so a retry of it would be a new payment."""
         reply = await self.node.client.reply(method, params)
+        self.payee_refusals += "'rule': 'payee:" in str(reply)
         if "batch_aborted" not in str(reply):
             self.sent.append((method, params))
         return reply
@@ -186,6 +199,15 @@ class History:
         if not self.one_in(3):
             await self.node.call("account.update", {"id": "ben", "state": "open"})
 
+    async def change_tier(self):
+        await self.node.call("account.update",
+                             {"id": "ann", "tier": self.random.choice(("", "full"))})
+
+    async def change_limit(self):
+        number = self.random.randrange(len(PAYEE_RULES))
+        most = int(PAYEE_RULES[number]["max"]) * self.random.randint(1, 6) // 2
+        await self.node.call("rule.update", {"id": f"payee:{number}", "max": str(most)})
+
     async def erase(self):
         one = self.recent(self.posted + self.pending)
         for seq in {one["seq"], one.get("pending_seq", one["seq"])}:
@@ -197,5 +219,7 @@ class History:
         """`decisions` is their weight: fewer of them leave more payments pending."""
         weights = {self.single: 30, self.batch: 4, self.decide: decisions, self.credit_open: 2,
                    self.wait: 1, self.freeze: 1, self.erase: 1}
+        if self.limits_payees:
+            weights.update({self.change_tier: 2, self.change_limit: 2})
         for step in self.random.choices(list(weights), list(weights.values()), k=count):
             await step()

@@ -378,8 +378,9 @@ async def random_histories_come_back_from_a_random_cut(run):
     # In the second, such a hold was also lowered. The third has lost an extension of credit.
     # In the fourth, an approved forced payment passes through an expiring account.
     # The fifth refunds a capture with money from a lost one.
+    # In the last two, `missing` must lift rules for payees.
     await recover_histories(run, run.rounds(4, 32), 436738735, 787040946, 426763666, 426763668,
-                            625602833)
+                            625602833, 168, 206)
 
 
 # Each test has its own random seeds. One test for all of them would take too long.
@@ -520,7 +521,8 @@ async def mixed_recovery(node, seed):
     # Unrelated payments share references here, and the guide takes those for the same payment.
     resent = [one for one in history.sent
               if seed % 3 == 0 and "reference" not in str(one) and history.one_in(4)]
-    return await recover_by_the_runbook(node, stamp(history.now + delay), APPROVERS, resent)
+    recovered = await recover_by_the_runbook(node, stamp(history.now + delay), APPROVERS, resent)
+    return *recovered, history.payee_refusals
 
 
 @case(120)
@@ -528,12 +530,15 @@ async def histories_of_all_fields_come_back_by_the_runbook(run):
     first, results = random.randrange(10**9), []
     # In history 11, lost approvals belong to payments that `missing` could send in another form.
     # In history 9, a payment from credit that has expired since needs another date.
-    for seed in (11, 9, *range(first, first + run.rounds(4, 22))):
+    # In history 16, rules for payees refuse payments, and `missing` must lift some of them.
+    for seed in (11, 9, 16, *range(first, first + run.rounds(4, 22))):
         async with temporary(run) as node:
             try:
                 results.append(await mixed_recovery(node, seed))
             except AssertionError as error:
                 raise AssertionError(f"history {seed}: {error}") from error
-    differences, stops = sum(len(one) for one, _ in results), sum(one for _, one in results)
-    run.note(f"{len(results)} histories: {stops} approvals, {differences} differences settled")
-    assert differences > 0 and stops > 0
+    different, stops, limited = zip(*results)
+    differences = sum(map(len, different))
+    run.note(f"{len(results)} histories: {sum(stops)} approvals, {differences} differences "
+             f"settled, {sum(limited)} refusals by a payee's rule")
+    assert differences > 0 and any(stops) and any(limited)
