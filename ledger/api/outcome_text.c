@@ -55,7 +55,8 @@ static const struct {
     {CODE_FIELD_INVALID, FIELD_RESTORES_UNAPPROVED, NO_COUNTER},
     {CODE_FIELD_INVALID, FIELD_COUNTS_ALL_TIERS, NO_COUNTER},
     {CODE_FIELD_INVALID, FIELD_EXCEPT,
-     "it covers all accounts of the other side, so the rule would limit nothing"},
+     "each pattern must be a part, and not all, of a debit rule's `credit` or a credit rule's "
+     "`debit`"},
     {CODE_FIELD_INVALID, FIELD_NEED, "must be 1 to the number of approvers"},
     {CODE_FIELD_INVALID, FIELD_WITHIN_SECONDS, "must be 1 to 34560000 (400 days)"},
     {CODE_TOO_MANY, FIELD_HOLDER,

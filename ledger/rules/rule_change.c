@@ -174,7 +174,8 @@ static enum code rule_check(struct view *view, const struct rule_create *create,
     }
     const struct text other = create->each_credit ? create->debit : credit_of(create);
     for (uint32_t i = 0; i < create->except.count; i++) {
-        if (pattern_within(other, create->except.list[i])) {
+        const struct text except = create->except.list[i];
+        if (!pattern_within(except, other) || text_equal(except, other)) {
             return refuse(decision, CODE_FIELD_INVALID, FIELD_EXCEPT);
         }
     }

@@ -165,6 +165,7 @@ async def a_combination_without_meaning_is_rejected(run):
             ({"tier": "a", "counts_all_tiers": True}, "field_invalid", "counts_all_tiers"),
             ({"except": ["*"]}, "field_invalid", "except"),
             ({"debit": "a:b:*", "except": ["x", "a:*"]}, "field_invalid", "except"),
+            ({"debit": "a:*", "except": ["a:1", "carol"]}, "field_invalid", "except"),
             ({"except": nine}, "field_invalid", "except"),
             ({"except": "fees"}, "field_invalid", "except")):
         await ann.refused("rule.create", {**receives("r", "carol", 1, "balance"), **more}, code,
@@ -179,8 +180,8 @@ async def a_combination_without_meaning_is_rejected(run):
     await ann.call(CREATE, payment("cash", "bank", 1))
     await ann.call(CREATE, payment("carol", "cash", 1))  # the rule ignores a debit-normal account
     longest = [f"{number}" * 64 for number in range(8)]
-    made = await ann.call("rule.create", rule("x" * 64, 1, "year", debit="y" * 64, credit="z" * 64,
-                                              tier="t" * 32, **{"except": longest}))
+    made = await ann.call("rule.create", rule("x" * 64, 1, "year", debit="y" * 64, tier="t" * 32,
+                                              **{"except": longest}))
     assert made["except"] == longest == (await ann.call("rule.list"))["rules"][1]["except"]
 
 

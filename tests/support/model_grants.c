@@ -111,13 +111,14 @@ static enum field grants_differ(const struct model_grant *a, const struct model_
                                                                : FIELD_NONE;
 }
 
-static bool excepts_everything(const struct model_grant *grant)
+/* An exception from a single account takes all of it, or nothing. */
+static bool except_is_void(const struct model_grant *grant)
 {
     const int other = grant->each_credit ? grant->debit : grant->credit;
     bool all = false;
     for (uint32_t i = 0; i < grant->except_count; i++) {
         const int except = grant->except[i];
-        all = all || except == MODEL_PAYS_ANY || except == other ||
+        all = all || except == MODEL_PAYS_ANY || other >= 0 ||
               (except == MODEL_PAYS_NAMED && other != MODEL_NONE);
     }
     return all;
@@ -128,7 +129,7 @@ static enum field meaningless(const struct model *model, const struct model_gran
 {
     const bool is_balance = grant->per == PERIOD_BALANCE;
     if (!grant->each_credit) {
-        return is_balance ? FIELD_PER : excepts_everything(grant) ? FIELD_EXCEPT : FIELD_NONE;
+        return is_balance ? FIELD_PER : except_is_void(grant) ? FIELD_EXCEPT : FIELD_NONE;
     }
     const bool lacks_counter = is_balance || grant->per == PERIOD_PAYMENT;
     const bool is_debit_normal =
@@ -138,7 +139,7 @@ static enum field meaningless(const struct model *model, const struct model_gran
            : lacks_counter && grant->restores            ? FIELD_RESTORES
            : lacks_counter && grant->restores_unapproved ? FIELD_RESTORES_UNAPPROVED
            : lacks_counter && grant->counts_all_tiers    ? FIELD_COUNTS_ALL_TIERS
-           : excepts_everything(grant)                   ? FIELD_EXCEPT
+           : except_is_void(grant)                       ? FIELD_EXCEPT
            : is_balance && is_debit_normal               ? FIELD_CREDIT
                                                          : FIELD_NONE;
 }
