@@ -239,6 +239,8 @@ uint32_t wide_legs(const struct command *command);
 void wide_tick(struct ledger *ledger, int64_t now_ns);
 /* False: there is no room for so many at present, and none are taken. */
 bool wide_take(struct ledger *ledger, uint32_t legs);
+/* Would wide_take succeed? */
+bool wide_fits(const struct ledger *ledger, uint32_t legs);
 
 /* ---- work.c -------------------------------------------------------------------------------- */
 

@@ -40,6 +40,7 @@ struct batch {
     bool is_capped;
     bool is_hopeless;  /* it has a mismatch, or a replay of a payment that is refused or waits */
     bool is_oversized; /* its new payments fit no entry */
+    bool is_too_wide;  /* for the budget of wide operations, as it is now */
     enum code code;    /* the cap or the budget for long holds has ended it */
     /* The first payment that the trial has refused. */
     struct decision refusal;
@@ -95,6 +96,12 @@ static bool batch_goes_on(const struct batch *batch)
     return batch->code == CODE_OK && batch->ledger->trial.view.error == STATUS_OK;
 }
 
+static bool is_loggable(const struct batch *batch)
+{
+    return batch_goes_on(batch) && !batch->is_hopeless && !batch->is_oversized &&
+           !batch->is_too_wide;
+}
+
 /* The first pass. Adds an item for each payment, and classifies those that are recorded. */
 static void ids_look_up(struct batch *batch, struct pending *pending)
 {
@@ -146,6 +153,7 @@ static struct text group_add(struct batch *batch, const struct command *command)
     ledger->end_next_ns = payment_holds(payment) ? 0 : ledger->end_next_ns;
     batch->legs += payment->legs_count;
     batch->wide_legs += wide_legs(command);
+    batch->is_too_wide = !wide_fits(ledger, batch->wide_legs);
     batch->examined += payment->use_expiring ? payment->examined : 0;
     batch->hold_ends += payment_ends_hold(payment) || payment->kind == KIND_LOWER ||
                         payment_is_forced_capture(payment);
@@ -188,7 +196,8 @@ static bool trial_execute(struct batch *batch, const struct command *command, st
     execution.together = batch->culprit > 0;
     ledger_execute(view, &execution, ledger->next_seq + batch->culprit, command, form, decision);
     batch->request->long_holds.rows += is_long ? view->rows_read - rows_before : 0;
-    batch->must_record = is_by_hidden_payee(view, command, decision);
+    /* The leader logs a check only of a batch that has not come so far. */
+    batch->must_record = !batch->request->checked && is_by_hidden_payee(view, command, decision);
     if (!code_stored(decision->code)) {
         batch->barred = item;
         batch->bar = *item;
@@ -200,7 +209,7 @@ static bool trial_execute(struct batch *batch, const struct command *command, st
 /* The permissions of a simulation depend on amounts, and so on the effects of earlier payments. */
 static bool may_post(const struct batch *batch)
 {
-    return batch->refusal.code == CODE_OK && !batch->is_oversized &&
+    return batch->refusal.code == CODE_OK && !batch->is_oversized && !batch->is_too_wide &&
            (!batch->is_hopeless || batch->request->simulated || MUTANT("resend-is-executed"));
 }
 
@@ -218,8 +227,7 @@ static void payment_try(struct batch *batch, const struct command *command, stru
                       &decision);
         state_payment_id_put(&trial->view, &command->payment.id, seq);
     }
-    if (!batch->is_capped || batch->is_hopeless || batch->is_oversized || batch->barred != NULL ||
-        batch->code != CODE_OK) {
+    if (!batch->is_capped || !is_loggable(batch) || batch->barred != NULL) {
         return; /* it has no cap, or will not be logged */
     }
     if (batch->refusal.code == CODE_OK) {
@@ -261,13 +269,7 @@ static void item_abort(struct item *item)
     item->replay = 0;
 }
 
-static bool is_loggable(const struct batch *batch)
-{
-    return batch_goes_on(batch) && !batch->is_hopeless && !batch->is_oversized;
-}
-
-/* The items from `first` on follow a refusal that must be recorded. All go into the log, or none.
- */
+/* The items from `first` on follow a refusal that must be recorded. It logs all or none. */
 static void trial_finish(struct batch *batch, struct reader rest, uint32_t first)
 {
     const struct batch cut = *batch;
@@ -398,7 +400,7 @@ static enum place batch_place(struct batch *batch, struct pending *pending)
         ledger->overlay_full = ledger->overlay_full || overlay_full;
         return PLACE_FULL;
     }
-    if (!wide_take(ledger, batch->wide_legs) && !batch->must_record) {
+    if (!wide_take(ledger, batch->wide_legs)) {
         return batch_refuse(batch, CODE_OVERLOADED);
     }
     pending->cost += batch->request->cost + batch->examined;

@@ -24,9 +24,14 @@ void wide_tick(struct ledger *ledger, int64_t now_ns)
     ledger->wide_ns = now_ns;
 }
 
+bool wide_fits(const struct ledger *ledger, uint32_t legs)
+{
+    return legs <= WIDE_LEGS_BURST - ledger->wide_legs;
+}
+
 bool wide_take(struct ledger *ledger, uint32_t legs)
 {
-    const bool fits = legs <= WIDE_LEGS_BURST - ledger->wide_legs;
+    const bool fits = wide_fits(ledger, legs);
     ledger->wide_legs += fits ? legs : 0;
     return fits;
 }

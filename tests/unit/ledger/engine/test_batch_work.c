@@ -205,6 +205,33 @@ static void the_refusal_of_a_hidden_payee_is_always_recorded(void **state)
     items[0] = pay(payers[0], "bob", 2);
     items[1] = pay(payers[0], "shop", 1);
     aborted_check(APP, 2); /* a batch that can be logged is logged whole */
+
+    payments_fill(1, LEGS_MAX);
+    EXPECT(APP, items[0], OK);
+    const uint64_t wide = next_id - 1;
+    items_fill(WIDE, KIND_REFUND, wide);
+    items[0] = pay(payers[0], "bob", 2);
+    aborted_check(APP, WIDE);
+    items_fill(WIDE, KIND_REFUND, wide); /* these no longer fit the budget for wide operations */
+    probe_check(WIDE);
+}
+
+static void a_hidden_payee_is_not_asked_beyond_the_budget_for_wide_operations(void **state)
+{
+    (void)state;
+    payers_open(1);
+    struct command rule = make_rule("most", "*", 0, PERIOD_BALANCE);
+    rule.rule_create.each_credit = true;
+    rule.rule_create.credit = TEXT("bob");
+    EXPECT(NOBODY, rule, OK);
+    payments_fill(1, LEGS_MAX);
+    EXPECT(APP, items[0], OK);
+    items_fill(1, KIND_REFUND, next_id - 1);
+    items[1] = pay(payers[0], "bob", 1);
+    driver.ledger->wide_legs = WIDE_LEGS_BURST;
+    assert_int_equal(batch_do(APP, REQUEST_ATOMIC, 2), CODE_OVERLOADED);
+    driver.now_ns += SECOND_NS;
+    assert_int_equal(batch_do(APP, REQUEST_ATOMIC, 2), CODE_LIMIT_EXCEEDED);
 }
 
 static void references_count_if_they_must_be_normalized(void **state)
@@ -271,13 +298,15 @@ static void raised_holds_pay_for_their_accounts(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {TEST(five_thousand_items_of_five_legs_fit_with_one_date),
-                                       TEST(balance_rules_are_work_without_a_counter),
-                                       TEST(exceptions_are_work),
-                                       TEST(the_refusal_of_a_hidden_payee_is_always_recorded),
-                                       TEST(the_names_of_an_aborted_batch_count),
-                                       TEST(references_count_if_they_must_be_normalized),
-                                       TEST(raised_holds_pay_for_their_accounts),
-                                       TEST(all_items_together_have_a_cap)};
+    const struct CMUnitTest tests[] = {
+        TEST(five_thousand_items_of_five_legs_fit_with_one_date),
+        TEST(balance_rules_are_work_without_a_counter),
+        TEST(exceptions_are_work),
+        TEST(a_hidden_payee_is_not_asked_beyond_the_budget_for_wide_operations),
+        TEST(the_refusal_of_a_hidden_payee_is_always_recorded),
+        TEST(the_names_of_an_aborted_batch_count),
+        TEST(references_count_if_they_must_be_normalized),
+        TEST(raised_holds_pay_for_their_accounts),
+        TEST(all_items_together_have_a_cap)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
