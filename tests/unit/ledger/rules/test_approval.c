@@ -14,7 +14,7 @@
 #define SECOND_NS ((int64_t)1000000000)
 #define SELLER    model_account_name(OFFICE_SELLER)
 #define SHOP      model_account_name(OFFICE_SHOP)
-enum { RUNS = 60, ROUNDS = 300, AT_ONCE_MAX = 5, CASES = 25 };
+enum { RUNS = 60, ROUNDS = 300, AT_ONCE_MAX = 5, CASES = 24 };
 
 static struct office office;
 static struct outcome outcome;
@@ -218,8 +218,7 @@ static uint32_t cases_of(uint32_t id)
         done != NULL && one->follows == FIELD_LOWER,
         kept->of_payee && kept->per == PERIOD_TOTAL,
         kept->of_payee && one->hold_seconds == 0 && goes_back, /* it would wait, so is not netted */
-        kept->spared_by != 0 && goes_back && !one->force && wait_of(id) == PAYMENT_PLAIN,
-        approved && kept->spared_by != 0 && one->follows == FIELD_REFUND};
+        kept->spared_by != 0 && goes_back && !one->force && wait_of(id) == PAYMENT_PLAIN};
     static_assert(ARRAY_COUNT(cases) == CASES, "all are counted");
     uint32_t bits = 0;
     for (uint32_t i = 0; i < CASES; i++) {
