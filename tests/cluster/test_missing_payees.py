@@ -69,7 +69,8 @@ async def a_lost_tier_comes_back_although_no_rule_names_it(run):
         await node.lose(LATER)
         await node.call(CREATE, payment("ann", "shop", 1))
         found = node.missing()
-        assert found.stdout.count('"missing.') == 4 and "tier gold of account golden" in found.stderr
+        assert found.stdout.count('"missing.') == 4, found
+        assert "tier gold of account golden" in found.stderr, found
         for _ in range(2):
             await node.send(found.stdout)
         assert node.differences() == {}
