@@ -43,8 +43,8 @@ def parser():
                       "slow flushes, light load and leader deaths; scale: a ledger of --payments "
                       "orders; upgrade: the same ledger from the release of --against to this "
                       "build; operations [NAME ...]: backups, overload and the like; "
-                      "report: print the stored results; publish: write all but those of "
-                      "operations into docs/performance.md")
+                      "report: print the stored results; publish: write those of named "
+                      "loads into docs/performance.md")
     made.add_argument("names", nargs="*", help="of loads or operations; all of them without a name")
     made.add_argument("--list", action="store_true", help="only print these names")
     made.add_argument("--rounds", "--pairs", type=arguments.positive)

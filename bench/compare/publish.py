@@ -8,6 +8,7 @@ PAGE = os.path.join(payledger.ROOT, "docs", "performance.md")
 KINDS = {"loads": pairs.current_text, "network": pairs.network_text,
          "postgres": pairs.rival_text, "tigerbeetle": pairs.rival_text, "scale": scale.text,
          "single": single.text, "upgrade": upgrade.text}
+PUBLISHED = ("loads", "network", "postgres", "tigerbeetle")
 
 
 def mark(name, place):
@@ -37,12 +38,12 @@ def replace(page, name, text):
 def publish(found):
     with open(PAGE, encoding="utf-8") as file:
         page = file.read()
-    made = texts(found)
+    made = texts({kind: found.get(kind) for kind in PUBLISHED})
     # The machine is described once. A part repeats it only if its run differed.
     common = next((report.machine_text(found[kind]) for kind in made), "")
     page = replace(page, "machine", common)
     commit = next((found[kind]["machine"].get("commit") for kind in made), None)
-    for kind in KINDS:  # a part without a stored result is emptied, not left stale
+    for kind in PUBLISHED:  # a part without a stored result is emptied, not left stale
         text = made.get(kind, "").removeprefix(common)
         own = found[kind]["machine"].get("commit") if kind in made else None
         if commit and own:
