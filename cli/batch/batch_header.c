@@ -89,7 +89,7 @@ static uint64_t header_find(struct batch_parser *parser)
 
 static bool is_sign(char byte)
 {
-    return (uint8_t)byte >= 0x80 || memchr("$-() ", byte, 5) != NULL;
+    return (uint8_t)byte >= 0x80 || (byte != '\0' && strchr("$-() ", byte) != NULL);
 }
 
 /* Also one that a line may not have, because it is negative or has a currency's symbol. */

@@ -28,7 +28,7 @@ static void terms_take(struct rule *terms, const struct value *row)
     name_take(&terms->debit, missing_text(row, "debit"));
     name_take(&terms->credit, missing_text(row, "credit"));
     terms->max = missing_limit(row, "max");
-    for (uint8_t per = 0; per <= PERIOD_MAX; per++) {
+    for (uint8_t per = 0; period_names[per] != NULL; per++) {
         terms->per =
             text_equal(missing_text(row, "per"), text_of(period_names[per])) ? per : terms->per;
     }
