@@ -88,7 +88,7 @@ class Pairs(unittest.TestCase):
     def test_the_page_gets_only_the_current_figures(self):
         content, _ = measured(["pool-8"], [777] * 3, [123] * 3)
         with open(publish.PAGE, encoding="utf-8") as file:
-            page = publish.replace(file.read(), "scale", "stale figures")
+            page = publish.replace(file.read(), "network", "stale figures")
         with tempfile.NamedTemporaryFile("w+", encoding="utf-8") as file, \
                 mock.patch.object(publish, "PAGE", file.name):
             file.write(page)

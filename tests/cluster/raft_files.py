@@ -96,9 +96,11 @@ class Ledger:
         return ledger
 
     @classmethod
-    async def start(cls, run, payments=10, **options):
+    async def start(cls, run, payments=10, first_build=None, **options):
+        """Node 1 runs `first_build`, so the ledger gets a feature level that this build has."""
         cluster = run.cluster(**options)
         cluster.format()
+        cluster.start(1, build=first_build)
         cluster.start()
         client = await run.client(cluster, await cluster.wait_leader())
         book = await Book.make(client)

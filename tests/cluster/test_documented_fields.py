@@ -145,7 +145,8 @@ async def settings(tour, node):
     await tour.watch(await node.connect()).call("session.login", {"key": key_of("parent")})
     await rule(node, "gold", 5, debit="kept", tier="gold", exempt_forced=True, counts_forced=True,
                counts_all_tiers=True, **restores)
-    await rule(node, "receives", 5, each="credit", credit="kept", **{"except": ["fees"]})
+    await rule(node, "receives", 5, each="credit", debit="*", credit="kept",
+               **{"except": ["fees"]})
     for method, params in (
             ("account.update", {"id": "pack", "expires_at": FEBRUARY}),
             ("account.update", {"id": "fees", "state": "frozen", "overdraft": "1", "tier": "a",

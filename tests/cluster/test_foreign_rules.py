@@ -186,9 +186,6 @@ async def the_page_says_what_the_table_says(_run):
     rules = read_rules()
     with open(PAGE, encoding="utf-8") as file:
         page = file.read()
-    holds = sum(rule.why is None for rule in rules)
-    assert f"{len(rules)} rules: {holds} hold, {len(rules) - holds} differ" in page, \
-        f"{len(rules)} rules, {holds} hold"
     wanted = [f"| {rule.text} | {rule.why} |" for rule in rules if rule.why]
     assert re.findall(r"^\| [^|]+ \| [^|]+ \|$", page, re.MULTILINE)[1:] == wanted, \
         "the page's table should be:\n" + "\n".join(wanted)

@@ -80,9 +80,9 @@ async def below_level_4_a_warning_says_that_retries_need_the_upgrade(run):
 
 
 async def raised_hold(node):
-    await node.call("rule.create", {"id": "basic", "debit": "ann", "currency": "EUR", "max": "150",
-                                    "per": "payment",
-                                    "tier": ""})
+    for name, tier, most in ("basic", "", "150"), ("gold", "gold", "1000"):
+        await node.call("rule.create", {"id": name, "debit": "ann", "currency": "EUR", "max": most,
+                                        "per": "payment", "tier": tier})
     await node.mark()
     await node.call("account.update", {"id": "ann", "tier": "gold"})
     hold = payment("ann", "shop", 80, hold_seconds=600)

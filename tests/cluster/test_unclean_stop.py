@@ -24,10 +24,10 @@ GOES_ON = "going on without node"
 MAY_END = "After a power cut, the wait may end by itself, with the same risk"
 
 
-async def last_write_dropped(run, raft=""):
+async def last_write_dropped(run, raft="", first_build=None):
     """All nodes have crashed, and only node 1's log has the last payment. Node 2 has lost it
     without a trace, and node 3 never had it. Returns the ledger and that payment's id."""
-    ledger = await Ledger.start(run, raft=raft)
+    ledger = await Ledger.start(run, raft=raft, first_build=first_build)
     cluster = ledger.cluster
     await ledger.stop()
     files = {number: pathlib.Path(ledger_path(cluster, number)) for number in (1, 2)}
@@ -218,7 +218,7 @@ def move_without_moved(cluster, number):
 
 
 async def copy_is_awaited(run, build):
-    ledger, _ = await last_write_dropped(run, "peer_wait_seconds = 6")
+    ledger, _ = await last_write_dropped(run, "peer_wait_seconds = 6", build)
     cluster = ledger.cluster
     reboot(cluster, 2, 3)
     move_without_moved(cluster, 1)
