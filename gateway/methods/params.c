@@ -73,8 +73,7 @@ const char *field_needed(const struct command *command, const struct field_spec 
     }
     if (field->number == FIELD_PER && (is_rule || command->rule_create.has_max)) {
         return "a limit needs its period: day, week, month, year or total for the sum of payments, "
-               "or payment "
-               "for each one alone";
+               "or payment for each one alone";
     }
     if (field->number == FIELD_NEED && command->rule_create.approvers.count > 1) {
         return "with several approvers, give the number of approvals that a payment needs";
