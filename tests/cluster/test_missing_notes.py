@@ -42,6 +42,7 @@ async def delegations_are_repeated_by_their_senders(run):
         assert (found.returncode, found.stdout) == (0, ""), found
         notes = re.findall(r"applies, (?:user (\S+),)?.* after the payments: (.*)", found.stderr)
         assert [name for name, _ in notes] == ["ann", "ann"] + [""] * 5, found.stderr
+        assert found.stderr.count("a lost change is left out") == len(notes), found.stderr
         for name, request in notes[:-2]:
             sender = await login(node, name or "boss")
             await sender.call(*map(json.loads(request).get, ("method", "params")))

@@ -18,9 +18,7 @@ bool missing_note_change(struct missing *missing, uint64_t seq, const struct com
     if (!was_read(missing, ledger_recall_sender(missing->ledger, seq, command, &user))) {
         return false;
     }
-    (void)fprintf(stderr,
-                  "payledgerd: seq %llu: an update of an existing object is left out. If it still "
-                  "applies, ",
+    (void)fprintf(stderr, "payledgerd: seq %llu: a lost change is left out. If it still applies, ",
                   (unsigned long long)seq);
     if (user.number != 0) {
         (void)fprintf(stderr, "user %.*s, NOT an administrator, must ", user.id_size, user.id);
