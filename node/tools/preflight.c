@@ -73,16 +73,19 @@ static bool has_run(const struct config *config)
 }
 
 /* Leaves *megabytes alone unless the ledger needs converting. A node repairs one that does not
- * open. */
-static bool conversion_fits(const struct config *config, uint64_t *megabytes)
+ * open, unless a newer release wrote it. */
+static enum exit_status ledger_test(const struct config *config, uint64_t *megabytes)
 {
     char lock[PATH_BYTES_MAX + sizeof("/ledger/lock.mdb")];
     struct live_ledger live;
     (void)snprintf(lock, sizeof(lock), "%s/ledger/lock.mdb", config->data);
     /* LMDB would create a missing lock file, perhaps for the wrong user. */
-    if (access(lock, W_OK) != 0 || !live_ledger_init(&live, config) ||
-        live_ledger_open(&live) != EXIT_DONE) {
-        return true;
+    if (access(lock, W_OK) != 0 || !live_ledger_init(&live, config)) {
+        return EXIT_DONE;
+    }
+    const enum exit_status opened = live_ledger_open(&live);
+    if (opened != EXIT_DONE) {
+        return opened == EXIT_NEWER ? EXIT_NEWER : EXIT_DONE;
     }
     struct next_ledger next = {.source_path = live.path, .map_bytes = config->map_bytes};
     const bool fits = ledger_format(live.ledger) == ledger_store_format() ||
@@ -91,7 +94,7 @@ static bool conversion_fits(const struct config *config, uint64_t *megabytes)
     if (!fits) {
         (void)fprintf(stderr, "payledgerd: %s\n", next.error);
     }
-    return fits;
+    return fits ? EXIT_DONE : EXIT_CONFIG;
 }
 
 enum exit_status preflight_run(const struct config *config)
@@ -107,8 +110,9 @@ enum exit_status preflight_run(const struct config *config)
         return EXIT_CONFIG;
     }
     uint64_t megabytes = 0;
-    if (!conversion_fits(config, &megabytes)) {
-        return EXIT_CONFIG;
+    const enum exit_status tested = ledger_test(config, &megabytes);
+    if (tested != EXIT_DONE) {
+        return tested;
     }
     const int64_t end_s = tls_first_end_s(ends.own_s, ends.ca_s);
     time_format(end_s < TIME_NS_MAX / 1000000000 ? end_s * 1000000000 : TIME_NS_MAX, end);

@@ -6,7 +6,7 @@
 #include "base/system/log.h"
 #include "node/config/config.h"
 
-/* Prints what it found. EXIT_DONE, EXIT_CONFIG. */
+/* Prints what it found. EXIT_DONE, EXIT_CONFIG, EXIT_NEWER. */
 enum exit_status preflight_run(const struct config *config);
 
 /* Before a command makes, tests or starts a node: does the file system of its data directory have

@@ -35,6 +35,11 @@ async def replace(cluster, stream, build):
         await stream.flowing(30)
 
 
+def preflight(cluster, build, number):
+    return cluster.program(os.path.join(os.path.abspath(build), "payledgerd"), "test",
+                           "--config", cluster.config, "--node", str(number))
+
+
 async def levels(cluster, number=1):
     status = await cluster.status(number)
     return status["level"], {row["id"]: row["level_known"] for row in status["nodes"]}
@@ -75,6 +80,8 @@ async def there_and_back(run, cluster, book, stream, new):
     assert await levels(cluster) == (LEVEL, dict.fromkeys(cluster.nodes, LEVEL + 1))
     async for client, method, params in open_next(run, cluster, book, "early"):
         await client.refused(method, params, "not_supported_yet", retryable=True, recorded=False)
+    done = preflight(cluster, old, 1)  # a newer store format alone allows the way back
+    assert (done.returncode, done.stderr.count("newer")) == (0, 0), done
     await replace(cluster, stream, old)
 
     # Half-way: the new nodes' clients learn that the others are not there yet.
@@ -112,6 +119,11 @@ async def there_and_back(run, cluster, book, stream, new):
     assert "it was so already" in said and f"at level {LEVEL + 1}" in said, said
     async for client, method, params in open_next(run, cluster, book, "late"):
         await client.call(method, params)
+
+    async def old_test_fails():  # the level reaches the ledger's file with the next commit
+        done = preflight(cluster, old, gone)
+        return done.returncode == NEWER and "is valid" not in done.stdout
+    await wait_until("the old release's test fails", 10, old_test_fails)
 
     # There is no way back; who tries is unharmed.
     cluster.kill(gone)
