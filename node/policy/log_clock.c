@@ -84,7 +84,8 @@ bool clock_majority(const int64_t *offsets_ns, uint32_t count, uint32_t voters, 
 
 /*
  * Rule 3. A clock that is a little behind the ledger's last time passes: time then stands still for
- * so long. Else the only one left could be one that is ahead by years.
+ * so long. Else the only one left could be one that is ahead by years. The view must hold a quorum
+ * of the clocks, because fewer can all be wrong.
  */
 static int64_t clock_guess(const struct clock_view *view)
 {
@@ -151,7 +152,7 @@ static void clock_follow(struct log_clock *clock, const struct clock_view *view,
     if (clock->state == LOG_CLOCK_NONE) {
         if (sure) {
             clock_take(clock, LOG_CLOCK_SURE, wanted_ns);
-        } else if (clock->looks > LISTEN_LOOKS) {
+        } else if (clock->looks > LISTEN_LOOKS && view->count > view->voters / 2) {
             clock_take(clock, LOG_CLOCK_GUESS, clock_guess(view));
         }
         return;

@@ -285,6 +285,23 @@ static void without_any_clock_that_fits_the_last_time_goes_on(void **state)
     expect(&fixture, LOG_CLOCK_GUESS, -SECOND);
 }
 
+/* A leader that was paused or cut off may hear only wrong clocks, and still commit afterwards. */
+static void a_guess_waits_for_the_clocks_of_a_quorum(void **state)
+{
+    (void)state;
+    for (uint32_t voters = 2; voters <= 5; voters++) {
+        struct fixture fixture = cluster(voters, voters / 2);
+        for (uint32_t node = 0; node < fixture.up; node++) {
+            fixture.errors[node] = 300 * DAY;
+        }
+        look(&fixture, 500);
+        expect(&fixture, LOG_CLOCK_NONE, 0);
+        fixture.up++;
+        look(&fixture, 1);
+        expect(&fixture, LOG_CLOCK_GUESS, 0);
+    }
+}
+
 static void a_follower_guesses_nothing(void **state)
 {
     (void)state;
@@ -442,6 +459,7 @@ int main(void)
         cmocka_unit_test(two_that_disagree_at_a_cold_start_take_the_earlier_one),
         cmocka_unit_test(a_guess_is_not_before_the_last_time),
         cmocka_unit_test(without_any_clock_that_fits_the_last_time_goes_on),
+        cmocka_unit_test(a_guess_waits_for_the_clocks_of_a_quorum),
         cmocka_unit_test(a_follower_guesses_nothing),
         cmocka_unit_test(a_step_of_each_clock_alone_changes_nothing),
         cmocka_unit_test(an_earlier_clock_and_a_little_later_one_are_taken_at_once),
