@@ -531,7 +531,8 @@ async def histories_of_all_fields_come_back_by_the_runbook(run):
     # In history 11, lost approvals belong to payments that `missing` could send in another form.
     # In history 9, a payment from credit that has expired since needs another date.
     # In history 16, rules for payees refuse payments, and `missing` must lift some of them.
-    for seed in (11, 9, 16, *range(first, first + run.rounds(4, 22))):
+    # In history 987526170, a client repeats a pending sweep, which now needs no approval.
+    for seed in (11, 9, 16, 987526170, *range(first, first + run.rounds(4, 22))):
         async with temporary(run) as node:
             try:
                 results.append(await mixed_recovery(node, seed))
