@@ -26,7 +26,7 @@ REPAIRED = "the transferred ledger is intact"
 
 
 class Shop:
-    """A cluster whose ledger is large enough that no scrub passes it during a test."""
+    """A cluster whose ledger is large enough that a payment meets a fault before the scrub does."""
 
     PAYMENTS = 10_000
     LANES, LANE_PAYMENTS = 32, 50
@@ -84,9 +84,19 @@ class Shop:
                     await self.client.call("payment.create",
                                            payment(self.book.bank, self.other, 1), 1 / PATIENCE)
         lanes = asyncio.gather(*(lane() for _ in range(self.LANES)))
-        with contextlib.suppress(RpcError, Lost):
-            await self.pay(params)
+        with contextlib.suppress(RpcError, Lost, asyncio.TimeoutError):
+            await self.client.call("payment.create", params, 1 / PATIENCE)
         await lanes
+
+    async def scrub_rests(self):
+        """Waits for the end of a pass of the leader's scrub, which then pauses for 5 s or more."""
+        async def passes():
+            return await self.cluster.metric_sum("payledger_scrub_passes_total", [self.leader])
+        before = await passes()
+
+        async def ended():
+            return await passes() > before
+        await wait_until("a pass of the scrub to end", 20, ended)
 
     async def healed(self, victim=None):
         """Waits until the victim has a new ledger, and checks that no other node needed one."""
@@ -251,6 +261,7 @@ async def tied(run):
     shop = await Shop.open(run)
     cluster, first = shop.cluster, shop.to_alice(100)
     away = await cluster.follower()
+    await shop.scrub_rests()  # or the scrub finds the fault, and the leader ends the tie itself
     await shop.lose("payment_ids", first)
     cluster.kill(away)
     await shop.ask_under_load(first)
