@@ -308,7 +308,9 @@ async def mixed_cluster(run, old):
         await until_overloaded(attempt)
         await abort_and_resend(client, wallet.aborting(5))
         await wallet.check(client)
-    await asyncio.gather(work(wallets[1], 2), work(wallets[2], 3))
+    # One after the other: with half of a slow leader's time, a client never outruns its budget.
+    await work(wallets[1], 2)
+    await work(wallets[2], 3)
     await check_agreement(cluster, term)
     assert (await cluster.terminate(2, 20))[0] == 0  # now only the other release can confirm
     await work(wallets[0], 3)
