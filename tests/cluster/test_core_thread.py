@@ -86,7 +86,7 @@ async def a_slow_marker_delays_the_snapshot_and_nothing_else(run):
     try:
         async def stalled():
             await book.customer(client)
-            return all("stalled\n" in cluster.log_text(number) for number in cluster.nodes)
+            return all("stalled" in cluster.log_text(one).splitlines() for one in cluster.nodes)
         await wait_until("all nodes to wait for the flush", 20, stalled)
         taken = await cluster.metric_sum(SNAPSHOTS)
         begin = (await client.call("ledger.info"))["time"]

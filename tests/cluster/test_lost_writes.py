@@ -47,8 +47,8 @@ class Shop:
         shop.other = await shop.book.customer(shop.client)
         for _ in range(2):
             items = [payment(shop.book.bank, shop.other, 1) for _ in range(cls.PAYMENTS // 2)]
-            await shop.client.call("payment.batch", {"mode": "independent", "results": "refused",
-                                                     "items": items}, 30)
+            await shop.client.settled("payment.batch", {"mode": "independent", "results": "refused",
+                                                        "items": items})
         return shop
 
     def to_alice(self, amount, **more):
@@ -205,7 +205,7 @@ async def a_stalled_ledger_in_a_bare_quorum_stops_payments_and_events(run):
 
     async def stalls():
         await client.send("payment.create", payment(book.bank, alice, 1))
-        return "stalled" in cluster.log_text(2)
+        return "stalled" in cluster.log_text(2).splitlines()
     await wait_until("the ledger of node 2 to stall", 20, stalls)
     waiting = payment(book.bank, alice, 100)
     await client.send("payment.create", waiting)
