@@ -291,10 +291,26 @@ async def own_approver(node):
     return await node.connect(f"user:{key_of('checker')}@")
 
 
+async def name_tier(node, update):
+    """Below level 7, an account could get a tier that none of its rules named. If those rules were
+    lost too, `missing` cannot see them, and the update's error asks for a rule with that tier."""
+    error = (await node.client.reply("account.update", update)).get("error", {})
+    if "has this tier: create one first" in error.get("message", ""):
+        account = await node.call("account.get", {"id": update["id"]})
+        await node.call("rule.create", {
+            "id": f"{update['id']}.{update['tier']}", "debit": update["id"], "per": "payment",
+            "currency": account["currency"], "max": str(10**9), "tier": update["tier"]})
+
+
 async def reapply_changes(node, notes, now):
     """Credit that has expired in the cluster gets no new expiry, as the runbook says."""
+    has_lost_tier_rule = False
     for line in re.findall("after the payments: (.*)", notes):
         method, params = map(json.loads(line).get, ("method", "params"))
+        if method == "rule.create" and "tier" in params:
+            has_lost_tier_rule |= not params["id"].startswith("missing.")
+        if method == "account.update" and "tier" in params and has_lost_tier_rule:
+            await name_tier(node, params)
         moves = method == "account.update" and "expires_at" in params
         reply = await node.client.reply("account.get", {"id": params["id"]}) if moves else {}
         if "result" in reply and time_of(reply["result"]["expires_at"]) < now:
@@ -378,9 +394,10 @@ async def random_histories_come_back_from_a_random_cut(run):
     # In the second, such a hold was also lowered. The third has lost an extension of credit.
     # In the fourth, an approved forced payment passes through an expiring account.
     # The fifth refunds a capture with money from a lost one.
-    # In the last two, `missing` must lift rules for payees.
+    # In the next two, `missing` must lift rules for payees.
+    # The last has lost a rule for a tier, and then a change to another tier, at level 4.
     await recover_histories(run, run.rounds(4, 32), 436738735, 787040946, 426763666, 426763668,
-                            625602833, 168, 206)
+                            625602833, 168, 206, 349557611)
 
 
 # Each test has its own random seeds. One test for all of them would take too long.
