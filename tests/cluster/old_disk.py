@@ -147,6 +147,27 @@ async def all_payments(node):
     return {one["id"]: one for page in pages for one in page["payments"]}
 
 
+def refund_parts(node, old):
+    """The parts of each refund that the requests split, in the form of the old payments. The
+    comparison lists each part by itself, and the first one has the id of the whole."""
+    parts = {}
+    for request in map(json.loads, node.missing().stdout.splitlines()):
+        for item in request["params"].get("items", ()):
+            whole = old.get(item["id"], {"status": "posted", "legs": []})
+            if "refund" not in item or whole["status"] != "posted":
+                continue
+            if sum(map(int, item["amounts"])) == sum(int(row["amount"]) for row in whole["legs"]):
+                continue
+            legs = old[item["refund"]]["legs"]
+            if len(legs) > len(item["amounts"]):  # a capture that became a plain payment
+                legs = [row for row in legs if row["amount"] != "0"]
+            parts[item["id"]] = {
+                "status": "posted", "original": item["refund"], "time": item["effective_at"],
+                "legs": [leg(row["credit"], row["debit"], amount)
+                         for row, amount in zip(legs, item["amounts"], strict=True)]}
+    return parts
+
+
 async def recover_by_the_runbook(node, now, approvers, resent=()):
     """Loses what follows the mark, recovers it at `now`, and settles each difference by its row.
     Clients are first with the requests in `resent`. Returns the differences that needed a new id or
@@ -164,6 +185,7 @@ async def recover_by_the_runbook(node, now, approvers, resent=()):
     due = {one for one in old if old[one]["status"] == "posted"}
     stops = sum([await send_requests(node, approvers, due) for _ in range(2)])
     await send_absent(node)
+    old |= refund_parts(node, old)
     different, new, holds = node.differences(), await all_payments(node), await open_holds(node)
     named = {*different, *(old[one].get("original") for one in different)}
     wrong = {one for one in {*holds, *old_holds} if holds.get(one) != old_holds.get(one)}

@@ -549,7 +549,8 @@ async def histories_of_all_fields_come_back_by_the_runbook(run):
     # In history 9, a payment from credit that has expired since needs another date.
     # In history 16, rules for payees refuse payments, and `missing` must lift some of them.
     # In history 987526170, a client repeats a pending sweep, which now needs no approval.
-    for seed in (11, 9, 16, 987526170, *range(first, first + run.rounds(4, 22))):
+    # In history 240031753, one part of a split refund is refused.
+    for seed in (11, 9, 16, 987526170, 240031753, *range(first, first + run.rounds(4, 22))):
         async with temporary(run) as node:
             try:
                 results.append(await mixed_recovery(node, seed))
