@@ -311,6 +311,6 @@ async def a_long_response_can_repeat_an_approved_refund(run):
         await node.pay(wide, filler, sale, refund)
         await eve.call("payment.approve", {"id": refund["id"]})
         items = [filler] * 2500 + [refund]
-        done = await node.call("payment.batch", {"mode": "independent", "items": items}, 30)
+        done = await node.client.settled("payment.batch", {"mode": "independent", "items": items})
         last = done["results"][-1]["result"]
         assert (last["id"], last["status"], last["replayed"]) == (refund["id"], "posted", True)
