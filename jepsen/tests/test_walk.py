@@ -132,6 +132,15 @@ class Strays(unittest.IsolatedAsyncioTestCase):
         await runbooks.Operator(world)._confirm(node)
         self.assertEqual(world.rejoining, {node})
 
+    def test_a_new_disk_is_one_only_if_running_rivals_have_filled_it(self):
+        for term, rival_runs, expected in ((6, True, True), (6, False, False),
+                                           (1_000_104, True, False)):
+            node = mock.Mock()
+            world = mock.MagicMock(leaders={6: 1, 1_000_105: 3}, led_in={node: term}, strays={},
+                                   rivals={mock.Mock(process=rival_runs)})
+            World._note_side(world, node)
+            self.assertEqual((node in world.strays, node in world.rivals), (expected, expected))
+
     def test_a_running_one_is_replaced_only_after_it_has_rejected_a_ledger(self):
         world = mock.Mock(nodes=["exited", "rejects", "silent", "caught up"], moving=[],
                           strays=["exited", "rejects", "silent"], stranded=["exited"],

@@ -29,6 +29,7 @@ RESTART_S = 1.0
 RECONNECT_S = 2.0  # a node that was disturbed still counts as unreachable for so long
 PATIENCE_S = 90  # for whatever must happen; a rejected state transfer pauses for a minute
 MEETING_S = 10  # for so long two quorums that reach each other may both acknowledge
+TERMS_PER_ERA = 1_000_000  # RAFT_FORCED_TERMS: `proceed` begins a new era
 RESTARTED_STATUSES = (74, 75)
 KEEPS_LOST_PAYMENTS, BAD_CONFIG = 76, 78
 RECOVERY_MARKERS = ("doubt", "needs-state", "replay", "damaged")
@@ -74,6 +75,7 @@ class World:
         self.formers: list[Machine] = []  # replaced and removed machines, with their disks
         self.contested: set[Machine] = set()  # the former machine ran before they had its vote
         self.leaders: dict[int, int] = {}  # by term
+        self.led_in: dict[Machine, int] = {}  # the last term in which it knew a leader
         self.gone: Machine | None = None
         self.unjoined: list[Machine] = []
         self.stranded: list[Machine] = []  # strays that have exited, and must be replaced
@@ -467,6 +469,7 @@ class World:
             self.copies[node] = True
         if found := re.search(r"term=(\d+) leader=([1-9])", line):
             self.leaders[int(found[1])] = int(found[2])
+            self.led_in[node] = int(found[1])
         elif found := re.search(CHANGE_LINE, line):
             self.changes.append((node, self.machines[int(found[1]) - 1], found[2]))
         elif "votes only for a" in line or "votes normally again" in line:
@@ -485,6 +488,8 @@ class World:
                 raise Failure("sound-node-outvoted", f"{node}: {line}")
         elif "the transferred ledger is intact" in line:
             self.counts["state transfer"] += 1
+            if any(fault.kind == "lost-disk" for fault in own):
+                self._note_side(node)
         elif "unusable segments are in" in line:
             for fault in own:
                 fault.dropped += fault.after_damage
@@ -515,6 +520,15 @@ class World:
                     fault.abandoned |= absent
                     self.leave_behind([one for one in self.nodes + self.removed
                                        if one.number in absent])
+
+    def _note_side(self, node: Machine) -> None:
+        """A new disk fits both histories. If the rivals have filled it, it is one of them."""
+        if any(one.process for one in self.rivals) and node in self.led_in and \
+                self.led_in[node] // TERMS_PER_ERA < max(self.leaders) // TERMS_PER_ERA:
+            self.note(f"{node} has the history of the rivals")
+            self.counts["new disk among rivals"] += 1
+            self.strays[node] = b""
+            self.rivals.add(node)
 
     def _go_on(self, has_gap: Machine | None = None) -> None:
         """Records what the running nodes have. A log after a gap in the state is of no use."""
