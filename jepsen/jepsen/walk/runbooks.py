@@ -8,8 +8,9 @@ from collections.abc import Callable, Coroutine
 
 from . import disk
 from .checks import Failure
+from .disturbance import Disturbance
 from .machine import BAD_DATA, TRY_AGAIN, Machine
-from .world import WATCH_S, Disturbance, World
+from .world import WATCH_S, World
 
 STEPS_UNTIL_DISTRIBUTED = (0, 0, 1, 2, 5)
 SECONDS_UNTIL_ABANDONED = (0.1, 0.2, 0.3, 0.5, 1)

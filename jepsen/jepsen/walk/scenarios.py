@@ -8,11 +8,12 @@ import uuid
 
 from . import disk, files
 from .checks import Failure, Loss
+from .disturbance import Disturbance
 from .machine import Machine
 from .payer import TRY_S, Payer
 from .plan import STEPS
 from .runbooks import Operator
-from .world import MEETING_S, PATIENCE_S, WATCH_S, Disturbance, World
+from .world import MEETING_S, PATIENCE_S, WATCH_S, World
 
 SETTLE_S = 12  # a replacement takes 6 s
 ELECTION_S = 3  # for restarted nodes to elect a leader, if they wrongly do not wait

@@ -2,7 +2,6 @@
 
 import asyncio
 import collections
-import dataclasses
 import itertools
 import math
 import random
@@ -17,6 +16,7 @@ from typing import TypeVar
 from .. import net
 from . import checks, disk
 from .checks import Ack, Failure, Fault, Loss
+from .disturbance import ABSENCES, Disturbance, between_hosts
 from .machine import BAD_DATA, Machine
 from .plan import HOSTS, MACHINES, Plan
 from .site import Site
@@ -33,25 +33,9 @@ TERMS_PER_ERA = 1_000_000  # RAFT_FORCED_TERMS: `proceed` begins a new era
 RESTARTED_STATUSES = (74, 75)
 KEEPS_LOST_PAYMENTS, BAD_CONFIG = 76, 78
 RECOVERY_MARKERS = ("doubt", "needs-state", "replay", "damaged")
-ABSENCES = ("down", "off", "paused", "cut", "far", "full")  # "far": at a site that is cut off
 CHANGE_LINE = r"node (\d) (is being added|is receiving the log|has caught up|is being removed)"
 
 T = TypeVar("T")
-
-
-@dataclasses.dataclass(eq=False)
-class Disturbance:
-    kind: str  # one of ABSENCES, "slow", "clock", or "revived" for a former machine
-    node: Machine
-    until: float  # the step that ends it
-    links: tuple[tuple[int, int], ...] = ()
-    amount: int = 0  # milliseconds of delay or clock offset, or free bytes
-
-
-def _between_hosts(link: tuple[int, int]) -> set[tuple[int, int]]:
-    """A link between two nodes is disturbed at all their addresses."""
-    return {(link[0] + source, link[1] + target)
-            for source in (0, MACHINES) for target in (0, MACHINES)}
 
 
 class World:
@@ -238,7 +222,7 @@ class World:
             for link in changed.links:
                 delay_ms = max((one.amount for one in self.disturbances
                                 if one.kind == "slow" and link in one.links), default=0)
-                for hosts in _between_hosts(link):
+                for hosts in between_hosts(link):
                     self.network.quality(*hosts, delay_ms=delay_ms)
         elif changed.kind in ("cut", "off", "far", "revived"):
             if changed.kind == "revived" and amount is None:
@@ -250,7 +234,7 @@ class World:
                  if not self.has(node, "off")}
         self.network.set_cuts(
             {hosts for one in self.disturbances if one.kind == "cut" for link in one.links
-             for hosts in _between_hosts(link)} |
+             for hosts in between_hosts(link)} |
             {(source, target) for source, target in itertools.permutations(range(1, HOSTS + 1), 2)
              if source not in sites or sites[source] != sites.get(target)})
 
