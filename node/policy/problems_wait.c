@@ -51,6 +51,19 @@ static int copy_wait_write(const struct cluster_node *node, char text[PROBLEM_TE
         node->id, absent, copied, absent, wait_end(node));
 }
 
+/*
+ * Whether this node only follows the wait of another, which blocks the election. The command must
+ * run there, because that node ignores a command from a peer that it has begun to remove.
+ */
+static bool follows_wait(const struct cluster_status *status, const struct cluster_node *node)
+{
+    bool follows = false;
+    for (uint32_t i = 0; i < status->nodes_count; i++) {
+        follows = follows || gauge_of(&status->nodes[i], METRIC_AWAITED_NODE) == awaited_by(node);
+    }
+    return follows && gauge_of(node, METRIC_AWAITED_NODE) == 0;
+}
+
 bool problems_vote_wait(const struct cluster_status *status, const struct cluster_node *node,
                         char text[PROBLEM_TEXT_BYTES])
 {
@@ -59,7 +72,7 @@ bool problems_vote_wait(const struct cluster_status *status, const struct cluste
     }
     const uint32_t absent = awaited_by(node);
     char remedy[sizeof("run `payledgerd proceed --without 4294967295`")];
-    if (absent == 0) {
+    if (absent == 0 || follows_wait(status, node)) {
         return false;
     }
     (void)snprintf(remedy, sizeof(remedy), "run `payledgerd proceed --without %u`", absent);
