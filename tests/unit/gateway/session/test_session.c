@@ -151,11 +151,14 @@ static void test_a_reader_that_takes_nothing_is_closed_and_delays_no_one(void **
     while (atomic_load(&rig->node.answered) < 20) {
         test_sleep_ms(1);
     }
+    struct peer other;
+    peer_open_websocket(&other, rig->port, NULL);
     for (uint32_t i = 0; i < 5; i++) {
-        check_others_unharmed(rig);
-        test_sleep_ms(20);
+        send_payment(&other, 77);
+        check_reply(&other, "\"id\":77,\"result\"");
     }
-    assert_int_equal(metric_get(&rig->metrics, METRIC_SESSIONS), 1);
+    assert_int_equal(metric_get(&rig->metrics, METRIC_SESSIONS), 2);
+    peer_close(&other);
     wait_for_metric(&rig->metrics, METRIC_SESSIONS, 0);
     assert_int_equal(atomic_load(&rig->worker.calls), 0);
     peer_close(&slow);
@@ -179,7 +182,8 @@ static void test_a_closing_session_costs_nothing_more(void **state)
     for (uint32_t i = 0; i < COUNT; i++) {
         send_payment(&mute, i);
     }
-    test_sleep_ms(600); /* its close frame is out, and unanswered */
+    assert_true(peer_receive(&mute, REPLY_MS));
+    assert_int_equal(mute.input.data[0], 0x88); /* a close frame, which stays unanswered */
     assert_int_equal(metric_get(&rig->metrics, METRIC_SESSIONS), 1);
     struct peer honest;
     peer_open_websocket(&honest, rig->port, NULL);
