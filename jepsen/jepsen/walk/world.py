@@ -511,7 +511,7 @@ class World:
                 self.led_in[node] // TERMS_PER_ERA < max(self.leaders) // TERMS_PER_ERA:
             self.note(f"{node} has the history of the rivals")
             self.counts["new disk among rivals"] += 1
-            self.strays[node] = b""
+            self.strays.setdefault(node, b"")
             self.rivals.add(node)
 
     def _go_on(self, has_gap: Machine | None = None) -> None:
