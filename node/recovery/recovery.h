@@ -9,6 +9,8 @@
 void told_open(struct node *node);
 /* This node hears its peers, and they may count on it. */
 bool told_takes_part(const struct node *node);
+/* It stays out only because a peer reports lost entries, and its term and vote are intact. */
+bool told_could_resume(const struct node *node);
 /* Two processes have the peer's identity. */
 bool told_runs_twice(const struct peer_state *peer, uint64_t now_ns);
 /* Once raft has loaded its log, before the loop runs. */
@@ -89,13 +91,13 @@ void short_log_close(struct node *node);
 struct resume_need {
     struct resume_facts facts; /* without can_refill and leader_runs */
     uint32_t absent;           /* the voter of has_absent */
-    bool lacks_two;            /* without that voter, a quorum needs the faulty node and another */
+    bool lacks_command;        /* only `proceed` would make the faulty node needed */
 };
 
 struct resume_need resume_need(const struct node *node, uint32_t faulty);
 /* May this quarantined peer keep its vote, if it has asked for that? */
 bool resume_is_allowed(const struct node *node, const struct peer_state *asker);
-/* The absent voter for whose sake a peer is not allowed to, or 0. */
+/* The absent voter for whose sake a peer or this node is not allowed to, or 0. */
 uint32_t resume_awaited(const struct node *node);
 /* The stored term if resume_run would leave a usable log, or else 0. */
 uint64_t resume_term(struct node *node, bool *lacks_members);

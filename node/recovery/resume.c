@@ -28,6 +28,28 @@ static uint32_t voters_kept(const struct node *node)
     return kept;
 }
 
+/* A node that has just rejoined gets its vote from one that has a log (promote.c). */
+static bool could_be_promoted(const struct node *node)
+{
+    return !node->votes && consensus_last_index(node->consensus) == 0 &&
+           ledger_thread_position(node->ledger_thread).index != 0;
+}
+
+/* Does a member run that has no log, because it has just rejoined or has a new disk? */
+static bool hears_newcomer(const struct node *node, uint64_t now_ns)
+{
+    struct consensus_members members;
+    consensus_members(node->consensus, &members);
+    for (uint32_t i = 0; i < node->peers_count; i++) {
+        const struct peer_state *peer = &node->peers[i];
+        if (peer_reachable(peer, now_ns) && peer->log.run != 0 && peer->log.end.index == 0 &&
+            members_lives(&members, peer->id) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct resume_need resume_need(const struct node *node, uint32_t faulty)
 {
     const uint64_t now_ns = clock_monotonic_ns(node->clock);
@@ -59,17 +81,19 @@ struct resume_need resume_need(const struct node *node, uint32_t faulty)
     const bool is_decisive =
         others + 1 == quorum || (others + 1 < quorum && others + 1 > voters_kept(node) / 2);
     need.facts.is_needed = node->leader == 0 && (is_decisive || (is_own && has_candidate));
-    need.lacks_two = node->leader == 0 && need.absent != 0 && others + 2 == quorum;
     need.facts.has_absent = need.absent != 0;
     need.facts.is_commanded = waiver_node(node) != 0;
+    if (node->leader != 0 || need.facts.is_needed || need.absent == 0 || others + 2 != quorum) {
+        return need;
+    }
+    /* A quorum also needs a node without a log, which can report lost entries but not send them. */
+    if (faulty != node->id) {
+        need.facts.is_needed = could_be_promoted(node);
+    } else if (hears_newcomer(node, now_ns)) {
+        need.facts.is_needed = need.facts.is_commanded;
+        need.lacks_command = !need.facts.is_commanded;
+    }
     return need;
-}
-
-/* A node that has just rejoined gets its vote from one that has a log (promote.c). */
-static bool could_be_promoted(const struct node *node)
-{
-    return !node->votes && consensus_last_index(node->consensus) == 0 &&
-           ledger_thread_position(node->ledger_thread).index != 0;
 }
 
 static struct resume_need need_of(const struct node *node, const struct peer_state *asker)
@@ -79,7 +103,6 @@ static struct resume_need need_of(const struct node *node, const struct peer_sta
         return (struct resume_need){0};
     }
     struct resume_need need = resume_need(node, asker->id);
-    need.facts.is_needed = need.facts.is_needed || (need.lacks_two && could_be_promoted(node));
     if ((ask->flags & ASKER_HAS_GAP) != 0) {
         /* If this node has missed a growth, the voters that it does not know have the state. */
         need.facts.is_needed =
@@ -104,7 +127,8 @@ uint32_t resume_awaited(const struct node *node)
             return need.absent;
         }
     }
-    return 0;
+    const struct resume_need own = resume_need(node, node->id);
+    return told_could_resume(node) && own.lacks_command ? own.absent : 0;
 }
 
 /*

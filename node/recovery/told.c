@@ -74,6 +74,11 @@ bool told_takes_part(const struct node *node)
     return !node->told->unheard && !node->told->accused && !contradiction_holds(node);
 }
 
+bool told_could_resume(const struct node *node)
+{
+    return node->told->accused && node->told->verdict == VERDICT_RESUME;
+}
+
 void node_pause_peers(struct node *node)
 {
     node->is_outside_raft = !told_takes_part(node);

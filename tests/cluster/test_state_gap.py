@@ -42,6 +42,15 @@ async def node_3_rejoins(ledger):
     await ledger.logged(3, "rejoins as a new member")
 
 
+async def has_agreed(cluster, number):
+    """Waits until the node has recorded that a quorum has the results of its ledger."""
+    digest = bytes.fromhex((await cluster.wait_equal())[1])
+
+    async def recorded():
+        return digest in pathlib.Path(cluster.data_dir(number), "agreed").read_bytes()
+    await wait_until(f"node {number} to store the agreed position", 30, recorded)
+
+
 async def node_1_leaves(run, rejoins, grows, nodes):
     """Stops all nodes. Node 3 has one payment of two, and with `rejoins` it has no log."""
     ledger = await Ledger.start(run, 1, nodes=nodes, raft=SHORT_LOG)
@@ -49,7 +58,7 @@ async def node_1_leaves(run, rejoins, grows, nodes):
     await cluster.lead(1)
     if nodes == 5:
         await shrink(cluster, 1, 4, 5)
-        await cluster.wait_equal()
+    await has_agreed(cluster, 3)
     await ledger.stop(3)
     client = await run.client(cluster, 1)
     await client.call("payment.create", payment(ledger.book.bank, ledger.account, 1,
@@ -84,9 +93,11 @@ async def cannot_go_on_until_removed(ledger, *numbers):
     cluster.start(2, 3)
 
 
-async def journal_is_corrupt(run, rejoins=False, grows=False, nodes=3):
+async def journal_is_corrupt(run, rejoins=False, grows=False, nodes=3, is_agreed=True):
     ledger = await node_1_leaves(run, rejoins, grows, nodes)
     cluster = ledger.cluster
+    if not is_agreed:
+        pathlib.Path(cluster.data_dir(3), "agreed").write_bytes(b"")
     file = pathlib.Path(ledger_path(cluster, 2))
     file.write_bytes(file.read_bytes().replace(b"nodes 1 and 2", b"nodes 1 and 3"))
     cluster.start(2, 3)
@@ -126,6 +137,16 @@ async def one_command_gives_up_the_missing_state(run):
 @case(150)
 async def a_peer_without_a_log_takes_the_command_too(run):
     await goes_on(await journal_is_corrupt(run, rejoins=True), kept=1)
+
+
+@case(200)
+async def a_log_that_resumes_empty_goes_on_although_the_peer_remembers_it(run):
+    ledger = await journal_is_corrupt(run, rejoins=True, is_agreed=False)
+    await proceed_until_paying(ledger.cluster, 3, 1)
+    assert "log once reached" in ledger.cluster.log_text(2)
+    await ledger.pay()
+    await ledger.cluster.wait_equal()
+    assert await posted(await run.client(ledger.cluster, 2), ledger.account) == 2
 
 
 @case(150)
@@ -186,7 +207,7 @@ async def a_short_log_resumes_beside_a_peer_without_a_log(run):
     await goes_on(ledger, kept=ledger.paid, at=2)
 
 
-async def only_a_node_without_a_log_has_the_last_payments(run, log_is_short):
+async def only_a_node_without_a_log_has_the_last_payments(run, log_is_short, is_reported=False):
     ledger = await Ledger.start(run, 1)
     cluster = ledger.cluster
     await cluster.lead(1)
@@ -197,6 +218,11 @@ async def only_a_node_without_a_log_has_the_last_payments(run, log_is_short):
     await cluster.wait_equal()
     await ledger.stop(3)
     await node_3_rejoins(ledger)
+
+    async def has_heard():
+        return (await cluster.status(3))["nodes"][1].get("index")
+    if is_reported:
+        await wait_until("node 3 to hear how far node 2 is", 10, has_heard)
     cluster.kill(1, 2)
     pathlib.Path(ledger_path(cluster, 2)).write_bytes(before)
     writes = batches(segment)
@@ -209,11 +235,17 @@ async def only_a_node_without_a_log_has_the_last_payments(run, log_is_short):
     await proceed_until_paying(cluster, 3, 1)
     await ledger.pay()
     assert await posted(await run.client(cluster, 2), ledger.account) == ledger.paid
+    assert not is_reported or "log once reached" in cluster.log_text(2)
 
 
 @case(150)
 async def a_short_log_takes_the_ledger_of_a_peer_without_a_log(run):
     await only_a_node_without_a_log_has_the_last_payments(run, log_is_short=True)
+
+
+@case(150)
+async def a_log_that_the_peer_reports_as_short_takes_it_too(run):
+    await only_a_node_without_a_log_has_the_last_payments(run, log_is_short=True, is_reported=True)
 
 
 @case(150)

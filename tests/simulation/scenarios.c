@@ -395,6 +395,7 @@ static const struct scenario {
                  {"late-holder", 3, short_logs_late_holder},
                  {"cut-off-holder", 5, short_logs_cut_off_holder},
                  {"unheard-leader", 3, short_logs_unheard_leader},
+                 {"reporter-without-log", 3, short_logs_reporter_without_log},
                  {"unsent-promotion", 3, resizes_unsent_promotion},
                  {"unheard-promotion", 3, resizes_unheard_promotion},
                  {"half-lost", 3, resizes_half_lost},

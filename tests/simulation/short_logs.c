@@ -2,6 +2,7 @@
 
 #include "node/recovery/recovery.h"
 #include "tests/simulation/joins.h"
+#include "tests/simulation/operator.h"
 #include "tests/simulation/oracle.h"
 #include "tests/simulation/steps.h"
 #include "tests/simulation/tails.h"
@@ -207,4 +208,53 @@ void short_logs_unheard_leader(struct dice *dice)
     }
     set_group(away, true);
     pay_for(leader_of(ALL), 2);
+}
+
+/* Runs until `fresh`, which has no log, has heard that the leader's log is longer than `index`. */
+static void report_await(const struct process *fresh, const struct process *leader, uint64_t index)
+{
+    const uint64_t end_ns = world.now_ns + WAIT_S * SECONDS;
+    while (!process_serves(fresh) || node_peer(fresh->node, leader->id)->log.end.index <= index) {
+        if (world.now_ns >= end_ns || !world_step()) {
+            world_fail("scenario: node %u never hears node %u", fresh->id, leader->id);
+        }
+    }
+    assert(consensus_last_index(fresh->consensus) == 0);
+}
+
+/*
+ * A leader loses its last entry, and only a new member without a log remembers it. The third node
+ * is absent. The leader must stay out until the operator's command, and then go on.
+ */
+void short_logs_reporter_without_log(struct dice *dice)
+{
+    struct process *faulty = begin_without_snapshots();
+    pay_one(faulty);
+    struct process *fresh = other_than(bit(faulty));
+    struct process *away = other_than(bit(faulty) | bit(fresh));
+    joins_replace(fresh);
+    report_await(fresh, faulty, 0);
+    kill_one(away);
+    away->held = true;
+    const uint64_t kept = consensus_last_index(faulty->consensus);
+    (void)clients_pay(faulty);
+    report_await(fresh, faulty, kept);
+    kill_one(faulty);
+    disk_cut(&faulty->disk, kept);
+    faulty->rotten = true;
+    revive(faulty);
+    pass(dice_between(dice, 10, 20) * SECONDS);
+    if (told_takes_part(faulty->node)) {
+        world_fail("scenario: node %u resumes without the command", faulty->id);
+    }
+    const uint64_t end_ns = world.now_ns + 3 * (uint64_t)WAIT_S * SECONDS;
+    while (process_leader() == NULL) {
+        if (world.now_ns >= end_ns) {
+            world_fail("scenario: the others do not go on without node %u", away->id);
+        }
+        operator_look();
+        pass(100 * MILLISECONDS);
+    }
+    pay_one(process_leader());
+    revive(away);
 }

@@ -9,5 +9,6 @@ void short_logs_lost_promotion(struct dice *dice);
 void short_logs_late_holder(struct dice *dice);
 void short_logs_cut_off_holder(struct dice *dice);
 void short_logs_unheard_leader(struct dice *dice);
+void short_logs_reporter_without_log(struct dice *dice);
 
 #endif
