@@ -11,7 +11,7 @@ from membership import add_nodes, join
 from proxy import proxied
 from raft_files import (Ledger, batches, closed_segments, flip, open_segment, overwrite, raft_dir,
                         reseal)
-from waits import proceed, reported_wait
+from waits import has_agreed, proceed, reported_wait
 
 REAL_TIMEOUTS = True
 
@@ -250,11 +250,7 @@ async def a_corrupt_log_resumes_beside_a_transferred_ledger_of_a_later_term(run)
     await ledger.pay(3)
     await cluster.wait_equal()
     await cluster.lead(1)
-    digest = bytes.fromhex(cluster.post(1, "ledger.info")["result"]["digest"])
-
-    async def agreed():
-        return digest in pathlib.Path(cluster.data_dir(1), "agreed").read_bytes()
-    await wait_until("node 1 to store the agreed position", 30, agreed)
+    await has_agreed(cluster, 1)
     cluster.kill(3)
     overwrite(ledger_path(cluster, 2), 0, bytes(8192))
     cluster.start(2)

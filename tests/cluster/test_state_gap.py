@@ -11,7 +11,7 @@ from lmdb_pages import committed, ledger_path
 from membership import add_nodes, join, shrink, taken_in, votes
 from raft_files import Ledger, batches, flip, open_segment, overwrite, raft_dir
 from rollback import pay
-from waits import proceed, proceed_until_paying, reported_wait
+from waits import has_agreed, proceed, proceed_until_paying, reported_wait
 
 REAL_TIMEOUTS = True
 
@@ -40,15 +40,6 @@ async def node_3_rejoins(ledger):
     """It has no log until the leader adds it, some seconds later."""
     node_3_starts_as_a_copy(ledger.cluster)
     await ledger.logged(3, "rejoins as a new member")
-
-
-async def has_agreed(cluster, number):
-    """Waits until the node has recorded that a quorum has the results of its ledger."""
-    digest = bytes.fromhex((await cluster.wait_equal())[1])
-
-    async def recorded():
-        return digest in pathlib.Path(cluster.data_dir(number), "agreed").read_bytes()
-    await wait_until(f"node {number} to store the agreed position", 30, recorded)
 
 
 async def node_1_leaves(run, rejoins, grows, nodes):

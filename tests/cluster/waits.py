@@ -48,3 +48,12 @@ async def proceed_until_paying(cluster, asked, absent):
         return True
     await wait_until("payments to run", 90, pays, 0.5)
     assert any(command.returncode == 0 for command in commands)
+
+
+async def has_agreed(cluster, number):
+    """Waits until the node has recorded that a quorum has the results of its ledger."""
+    digest = bytes.fromhex((await cluster.wait_equal())[1])
+
+    async def recorded():
+        return digest in pathlib.Path(cluster.data_dir(number), "agreed").read_bytes()
+    await wait_until(f"node {number} to store the agreed position", 30, recorded)
