@@ -127,8 +127,11 @@ uint32_t resume_awaited(const struct node *node)
             return need.absent;
         }
     }
+    if (!told_could_resume(node)) {
+        return 0;
+    }
     const struct resume_need own = resume_need(node, node->id);
-    return told_could_resume(node) && own.lacks_command ? own.absent : 0;
+    return own.lacks_command ? own.absent : 0;
 }
 
 /*
