@@ -22,22 +22,49 @@ static uint32_t others_needed(const struct log_reports *reports, uint32_t others
     return needed < others && !reports->needs_all ? needed : others;
 }
 
+static bool is_counted(const struct log_report *report, bool with_unaware)
+{
+    return !report->is_replaced || (with_unaware && report->is_unaware);
+}
+
 /*
  * Counts the reports that end at or before `end`. A sender that is still in this node's term could
  * yet store an entry, which its leader would commit with this node's lost acknowledgment.
  */
 static uint32_t reports_within(const struct log_reports *reports, struct consensus_end end,
-                               bool have_all_reported)
+                               bool with_unaware, bool have_all_reported)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < reports->others_count; i++) {
         const struct log_report *report = &reports->others[i];
         const bool is_final = report->term > reports->term || MUTANT("old-term-reports") ||
                               (report->has_no_term && have_all_reported);
-        count += !report->is_replaced && report->end.term != 0 && is_final &&
+        count += is_counted(report, with_unaware) && report->end.term != 0 && is_final &&
                  !consensus_end_before(&end, &report->end);
     }
     return count;
+}
+
+/* Lowers safe->end to what the reports prove. Returns whether enough have come, in any term. */
+static bool reports_apply(const struct log_reports *reports, bool with_unaware,
+                          struct safe_end *safe)
+{
+    uint32_t others = 0;
+    uint32_t reported = 0;
+    for (uint32_t i = 0; i < reports->others_count; i++) {
+        const struct log_report *report = &reports->others[i];
+        others += is_counted(report, with_unaware);
+        reported += is_counted(report, with_unaware) && report->end.term != 0;
+    }
+    const uint32_t needed = others_needed(reports, others);
+    for (uint32_t i = 0; i <= reports->others_count; i++) {
+        const struct consensus_end end =
+            i == 0 ? safe->longest_up : later(safe->longest_up, reports->others[i - 1].end);
+        if (reports_within(reports, end, with_unaware, reported == others) >= needed) {
+            safe->end = earlier(safe->end, end);
+        }
+    }
+    return reported >= needed;
 }
 
 /* A voter that cannot lead still votes, but only for a log that reaches its own. */
@@ -92,23 +119,14 @@ struct safe_end safe_end_find(const struct log_reports *reports)
     assert(reports->others_count + reports->votes <= reports->voters);
     struct safe_end safe = {.end = {.term = reports->term + 1}, .longest_up = {.term = 1}};
     presence_find(reports, &safe);
-    uint32_t others = 0;
-    uint32_t reported = 0;
     for (uint32_t i = 0; i < reports->others_count; i++) {
-        const struct log_report *report = &reports->others[i];
-        safe.end = safe_end_of_leader(report, reports->term, safe.end);
-        others += !report->is_replaced;
-        reported += !report->is_replaced && report->end.term != 0;
+        safe.end = safe_end_of_leader(&reports->others[i], reports->term, safe.end);
     }
-    const uint32_t needed = others_needed(reports, others);
-    for (uint32_t i = 0; i <= reports->others_count; i++) {
-        const struct consensus_end end =
-            i == 0 ? safe.longest_up : later(safe.longest_up, reports->others[i - 1].end);
-        if (reports_within(reports, end, reported == others) >= needed) {
-            safe.end = earlier(safe.end, end);
-        }
-    }
-    safe.needs_term = reported >= needed && consensus_end_before(&safe.longest_up, &safe.end);
+    /* A voter that has missed its promotion is never needed, but its log is as good as any. */
+    const bool enough_without = reports_apply(reports, false, &safe);
+    const bool enough_with = reports_apply(reports, true, &safe);
+    safe.needs_term =
+        (enough_without || enough_with) && consensus_end_before(&safe.longest_up, &safe.end);
     return safe;
 }
 

@@ -16,7 +16,7 @@ struct log_report {
     bool is_reachable;
     bool is_cut_off;  /* it hears no quorum of the voters that it knows, so it cannot lead */
     bool is_replaced; /* its disk is lost or faulty, so it is not awaited and does not count */
-    bool is_unaware;  /* it only seems so, because its log lacks its promotion; it still votes */
+    bool is_unaware;  /* it only seems so: its log lacks its promotion. It votes and may count */
     bool has_no_term; /* it has stored none, as after `join`, so `term` is that of its status */
 };
 

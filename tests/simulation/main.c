@@ -224,7 +224,7 @@ static const char *const HELP =
     "                   deep-pipeline, dead-leader, false-alarms, torn-tail,\n"
     "                   lost-promotion, cut-off-holder, unheard-leader, unsent-promotion,\n"
     "                   unheard-promotion, half-lost, lost-removal, outdated-voters,\n"
-    "                   reporter-without-log,\n"
+    "                   reporter-without-log, unaware-reporter,\n"
     "                   older-point, split-site, split-torn, old-boots-first, old-beside-new,\n"
     "                   torn-during-copy, return-during-copy, dead-machine, peer-wait,\n"
     "                   cut-off-reads, request-timeout, fast-clocks, stale-witness,\n"

@@ -10,8 +10,8 @@ static struct process *promotion_begin(struct process *leader)
 {
     struct process *fresh = other_than(bit(leader));
     joins_replace(fresh);
-    voters_await(leader, 2);
-    voters_await(leader, 3);
+    voters_await(leader, processes_count - 1);
+    voters_await(leader, processes_count);
     return fresh;
 }
 
@@ -41,6 +41,30 @@ void resizes_unheard_promotion(struct dice *dice)
     process_end(third, DEATH_KILL); /* after a power cut, it would wait for the leader */
     wire_heal();
     revive(third);
+    pay_one(leader_of(ALL & ~bit(leader)));
+    revive(leader);
+}
+
+/*
+ * One of five voters misses its promotion. Power fails everywhere, and the leader stays off. The
+ * four running logs have every committed entry, so no operator helps.
+ */
+void resizes_unaware_reporter(struct dice *dice)
+{
+    struct process *leader = begin_without_snapshots();
+    const struct process *fresh = promotion_begin(leader);
+    only_among(ALL & ~bit(fresh));
+    pay_one(leader);
+    pass(dice_between(dice, 0, 300) * MILLISECONDS);
+    for (uint32_t i = 0; i < processes_count; i++) {
+        kill_one(&processes[i]);
+    }
+    wire_heal();
+    for (uint32_t i = 0; i < processes_count; i++) {
+        if (&processes[i] != leader) {
+            revive(&processes[i]);
+        }
+    }
     pay_one(leader_of(ALL & ~bit(leader)));
     revive(leader);
 }

@@ -1,4 +1,4 @@
-/* Scenarios in which nodes crash while the voters change. Each needs three nodes. */
+/* Scenarios in which nodes crash while the voters change. */
 #ifndef TESTS_SIMULATION_RESIZES_H
 #define TESTS_SIMULATION_RESIZES_H
 
@@ -6,6 +6,7 @@
 
 void resizes_unsent_promotion(struct dice *dice);
 void resizes_unheard_promotion(struct dice *dice);
+void resizes_unaware_reporter(struct dice *dice);
 void resizes_half_lost(struct dice *dice);
 void resizes_lost_removal(struct dice *dice);
 void resizes_outdated_voters(struct dice *dice);

@@ -398,6 +398,7 @@ static const struct scenario {
                  {"reporter-without-log", 3, short_logs_reporter_without_log},
                  {"unsent-promotion", 3, resizes_unsent_promotion},
                  {"unheard-promotion", 3, resizes_unheard_promotion},
+                 {"unaware-reporter", 5, resizes_unaware_reporter},
                  {"half-lost", 3, resizes_half_lost},
                  {"lost-removal", 3, resizes_lost_removal},
                  {"outdated-voters", 3, resizes_outdated_voters},

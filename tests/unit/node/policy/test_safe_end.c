@@ -81,6 +81,25 @@ static void a_replaced_disk_is_not_awaited_and_does_not_count(void **state)
     assert_int_equal(safe_end_find(&reports).absent, 5);
 }
 
+static void a_voter_that_missed_its_promotion_counts_but_is_not_awaited(void **state)
+{
+    (void)state;
+    struct log_reports reports = reports_of(5, (uint64_t[]){10, 8, 12, 0});
+    reports.others[1].is_replaced = reports.others[1].is_unaware = true;
+    end_is(&reports, 12);
+    reports.others[1].term = TERM;
+    end_is(&reports, UNKNOWN);
+    assert_true(safe_end_find(&reports).needs_term);
+    reports = reports_of(3, (uint64_t[]){10, 8});
+    reports.others[1].is_replaced = reports.others[1].is_unaware = true;
+    reports.others[1].term = TERM;
+    end_is(&reports, 10);
+    /* It does not stand in for the only other log. */
+    reports = reports_of(3, (uint64_t[]){0, 8});
+    reports.others[1].is_replaced = reports.others[1].is_unaware = true;
+    end_is(&reports, UNKNOWN);
+}
+
 static void a_voter_that_left_binds_only_if_its_report_is_needed(void **state)
 {
     (void)state;
@@ -171,6 +190,7 @@ int main(void)
         cmocka_unit_test(a_report_of_the_old_term_does_not_count),
         cmocka_unit_test(an_earlier_release_counts_once_all_have_reported),
         cmocka_unit_test(a_replaced_disk_is_not_awaited_and_does_not_count),
+        cmocka_unit_test(a_voter_that_missed_its_promotion_counts_but_is_not_awaited),
         cmocka_unit_test(a_voter_that_left_binds_only_if_its_report_is_needed),
         cmocka_unit_test(a_leader_that_kept_running_is_enough),
         cmocka_unit_test(a_lost_membership_change_needs_every_report),
