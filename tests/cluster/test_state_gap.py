@@ -215,6 +215,10 @@ async def only_a_node_without_a_log_has_the_last_payments(run, log_is_short, is_
     if is_reported:
         await wait_until("node 3 to hear how far node 2 is", 10, has_heard)
     cluster.kill(1, 2)
+
+    async def has_noticed():
+        return not (await cluster.status(3))["payments_accepted"]
+    await wait_until("node 3 to notice that payments have stopped", 10, has_noticed)
     pathlib.Path(ledger_path(cluster, 2)).write_bytes(before)
     writes = batches(segment)
     if log_is_short:
